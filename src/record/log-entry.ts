@@ -109,6 +109,13 @@ export interface LogSink {
 
 /** A node's own log. */
 export interface JournalSink extends LogSink {
+  /**
+   * The number of the last entry that is in the file, where it survives the death of the process. Absent if `append`
+   * itself writes.
+   */
+  readonly written?: number
+  /** True if the appended entries will not be in the file by the end of this turn. */
+  readonly isLagging?: boolean
   /** Asks for the appended entries to be made durable without delay, because something is waiting for them. */
   hurry(): void
   /** Tries a failed disk again at once. The host reports the result, as after every try. */

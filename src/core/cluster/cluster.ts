@@ -306,6 +306,17 @@ export class Cluster {
     this.links.release(this.journal?.released ?? mark)
   }
 
+  /**
+   * Called after the host has let the journal write. Releases the replies that waited for that. Returns true if
+   * acknowledgements waited too, which the next flush sends.
+   */
+  wrote(now: number): boolean {
+    this.#advance(now)
+    this.journal?.wrote()
+    this.gate.wrote(this.#now)
+    return this.links.release()
+  }
+
   /** Runs all periodic work. The host calls it several times per heartbeat. `now` is in monotonic ms. */
   tick(now: number): void {
     this.#advance(now)

@@ -26,6 +26,7 @@ export class LargeBody implements SummedBody {
   }
 
   async sum(): Promise<void> {
+    if (this.isSummed) return
     for (const [i, frame] of runsOf(this.rows).flat().entries()) {
       if (i % SUM_STEP_FRAMES === 0) await nextTurn()
       this.crc = sumFrame(frame, this.crc)

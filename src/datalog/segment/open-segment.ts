@@ -49,6 +49,11 @@ export class OpenSegment {
     return this.#file !== null
   }
 
+  /** The CRC of the last block that was made. */
+  get crc(): number {
+    return this.#crc
+  }
+
   async open(path: string): Promise<void> {
     this.#file = await this.#fs.openSegment(path)
   }

@@ -5,6 +5,7 @@
  *   0000000002.kvlog        sealed: its last block is a FOOT, and it never changes again
  *   0000000003.kvlog        open: entries are appended to it
  *   0000000003.kvlog.torn-812   the torn tail that a crash left after byte 812, which was cut off
+ *   bypass                  see writer/seal-bypass.ts
  *   log-lock/               see disk/folder-lock.ts
  *
  * A segment is a sequence of blocks: HEAD, then one for each entry (its kind is LOG_* of record/log-entry.ts), with

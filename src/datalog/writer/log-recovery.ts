@@ -36,6 +36,8 @@ export interface Recovered {
   readonly open: {readonly file: string; readonly size: number; readonly isMarked: boolean} | null
   /** Crc of the last block. */
   readonly crc: number
+  /** Crc of the last block that is not a FOOT. */
+  readonly lastCrc: number
   /** Unix ms of the last block. */
   readonly time: number
   readonly cut: LogCut | null
@@ -50,7 +52,8 @@ export async function recover(dir: string, identity: LogIdentity, fs: LogFileSys
     if (number !== next) throw missing(dir, next, number - 1)
   })
   const name = names.at(-1)
-  if (name === undefined) return {table: new SegmentTable(), number: 0, open: null, crc: 0, time: 0, cut: null}
+  if (name === undefined)
+    return {table: new SegmentTable(), number: 0, open: null, crc: 0, lastCrc: 0, time: 0, cut: null}
   await fs.syncFolder(dir)
   const source = await SegmentSource.open(name, fs)
   try {
@@ -76,7 +79,7 @@ function fromFoot(name: SegmentName, foot: Block, identity: LogIdentity): Recove
   if (checkIdentity(name.file, foot.body, identity) === null || !table.decodeRows(foot.body, true)) {
     throw refusal(name, foot.offset, 'the footer makes no sense')
   }
-  return {table, number: name.number, open: null, crc: foot.crc, time: foot.time, cut: null}
+  return {table, number: name.number, open: null, crc: foot.crc, lastCrc: foot.previous, time: foot.time, cut: null}
 }
 
 async function footCrc(name: SegmentName, fs: LogFileSystem): Promise<number> {
@@ -121,7 +124,7 @@ class OpenSegment {
     const cut = torn === null ? null : await this.#putAside(size, torn)
     await this.#fs.settle(name.file, size, last.synced)
     const open = {file: name.file, size, isMarked: last.kind !== BLOCK_HEAD ? last.kind === BLOCK_MARK : true}
-    return {table: this.#table, number: name.number, open, crc: last.crc, time: last.time, cut}
+    return {table: this.#table, number: name.number, open, crc: last.crc, lastCrc: last.crc, time: last.time, cut}
   }
 
   #takeSpan(span: Span): void {

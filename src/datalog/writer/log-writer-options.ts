@@ -24,6 +24,8 @@ export interface LogWriterOptions extends UpkeepOptions {
   readonly hangMs?: number
   /** True while appends need not be synced at once. Default: they must. */
   readonly isLazy?: () => boolean
+  /** Called when appends have reached the file by another way than `writeNow`. */
+  readonly onWritten?: () => void
   /** All appends up to this one are on the disk. */
   readonly onDurable?: (number: number) => void
   /** Called once, when the writer has failed. No further append becomes durable. */

@@ -11,12 +11,13 @@ import {recover, type Recovered} from './log-recovery.ts'
 import {bodyOf} from '../segment/large-body.ts'
 import {OpenSegment} from '../segment/open-segment.ts'
 import {BLOCK_HEAD_BYTES, SEGMENT_FORMAT_WITH_PARTS, segmentFormatOf} from '../segment/segment-format.ts'
+import {SealBypass, readBypass, removeBypass, type Bypassed} from './seal-bypass.ts'
 import {LogUpkeep} from './log-upkeep.ts'
 import {WriteQueue} from './write-queue.ts'
 import {isCatalogNote} from '../../record/catalog.ts'
 import {bytesOf} from '../../record/frame-rows.ts'
 import {withoutLargeReplies} from './large-replies.ts'
-import {LOG_NOTE, hasFrames} from '../../record/log-entry.ts'
+import {LARGE_BODY_BYTES, LOG_NOTE, hasFrames} from '../../record/log-entry.ts'
 import type {LogPositions} from '../../record/log-position.ts'
 import type {LogWriterOptions} from './log-writer-options.ts'
 import type {SegmentTable} from '../segment/segment-table.ts'
@@ -38,8 +39,9 @@ export async function openLogWriter(dir: string, options: LogWriterOptions): Pro
     lock = await fs.lock(dir, {lost: (error) => writer?.giveUp(error), ...(options.onLock && {note: options.onLock})})
     const recovered = await recover(dir, identity, fs)
     if (recovered.cut !== null) options.onCut?.(recovered.cut)
+    const bypassed = await readBypass(dir, fs, recovered)
     writer = new FolderWriter(dir, fs, lock, recovered, options)
-    await writer.begin()
+    await writer.begin(bypassed)
     return writer
   } catch (error) {
     await lock?.release()
@@ -49,6 +51,8 @@ export async function openLogWriter(dir: string, options: LogWriterOptions): Pro
 
 export class FolderWriter implements LogWriter {
   readonly identity: LogIdentity
+  readonly #dir: string
+  readonly #fs: LogFileSystem
   readonly #lock: FolderLock
   readonly #options: LogWriterOptions
   readonly #segmentBytes: number
@@ -69,11 +73,15 @@ export class FolderWriter implements LogWriter {
   /** The segment that is open on disk. It can lag behind `#number`. */
   readonly #segment: OpenSegment
   readonly #queue: WriteQueue
+  /** The entries of an earlier writer's bypass, while `begin` appends them. */
+  #bypassed: Bypassed | null = null
   #closing: Promise<void> | null = null
 
   constructor(dir: string, fs: LogFileSystem, lock: FolderLock, recovered: Recovered, options: LogWriterOptions) {
     const {number, open, table, crc, time} = recovered
     const size = open?.size ?? 0
+    this.#dir = dir
+    this.#fs = fs
     this.#lock = lock
     this.#options = options
     this.#upkeep = new LogUpkeep(dir, fs, options)
@@ -83,17 +91,43 @@ export class FolderWriter implements LogWriter {
     this.#table = table
     this.#number = number
     this.#offset = size
-    this.#time = Math.max(time, options.now ?? Date.now())
+    this.#time = time
     this.#segment = new OpenSegment({dir, fs, lock, number, size, crc, isMarked: open?.isMarked ?? true})
     const onDurable = (count: number): void => {
+      if (this.#bypassed !== null) return
       this.#sealIfRenewed()
       options.onDurable?.(count)
     }
     this.#queue = new WriteQueue(dir, this.#segment, lock, {...options, onDurable})
   }
 
-  /** For `openLogWriter`: opens the segment to append to. */
-  async begin(): Promise<void> {
+  /** For `openLogWriter`: opens the segment to append to, and appends what a killed writer has left in its bypass. */
+  async begin(bypassed: Bypassed | null): Promise<void> {
+    const now = Math.max(this.#time, this.#options.now ?? Date.now())
+    // The entries keep their times, by which the next writer recognizes them if this one is killed too.
+    this.#bypassed = bypassed?.blocks.length ? bypassed : null
+    if (this.#bypassed === null) this.#time = now
+    await this.#openSegment()
+    if (this.#bypassed !== null) await this.#appendBypassed(this.#bypassed)
+    this.#bypassed = null
+    this.#time = Math.max(this.#time, now)
+    if (bypassed !== null) await removeBypass(this.#dir, this.#fs)
+  }
+
+  async #appendBypassed({segment, blocks}: Bypassed): Promise<void> {
+    if (this.#number < segment) this.#seal()
+    for (const {kind, body, time} of blocks) {
+      this.#time = Math.max(this.#time, time)
+      this.#enqueue(kind, [body], 0)
+    }
+    const failure = await this.#queue.settle()
+    if (failure === null) return
+    await this.#upkeep.stop()
+    await this.#queue.close(this.#time)
+    throw failure
+  }
+
+  async #openSegment(): Promise<void> {
     const {open, number} = this.#recovered
     if (open !== null) {
       await this.#segment.open(open.file)
@@ -115,6 +149,16 @@ export class FolderWriter implements LogWriter {
     return this.#queue.durable
   }
 
+  /** The number of the last append that is in a file, where it survives the death of the process. */
+  get written(): number {
+    return this.#queue.written
+  }
+
+  /** True if `writeNow` would leave entries unwritten. */
+  get isLagging(): boolean {
+    return this.#queue.isLagging
+  }
+
   /** Bytes of entries that were appended and are not durable. */
   get pendingBytes(): number {
     return this.#queue.pendingBytes
@@ -126,7 +170,7 @@ export class FolderWriter implements LogWriter {
   }
 
   get #wantedFormat(): number {
-    return Math.max(this.#table.format, segmentFormatOf(this.#options.level?.() ?? 0))
+    return Math.max(this.#table.format, this.#bypassed?.format ?? 0, segmentFormatOf(this.#options.level?.() ?? 0))
   }
 
   get positions(): LogPositions {
@@ -210,8 +254,21 @@ export class FolderWriter implements LogWriter {
   #mustSeal(bytes: number): boolean {
     if (this.#wantedFormat !== this.#table.format) return true
     if (this.#table.blocks === 0) return false
-    if (this.#isRotating || this.#offset + bytes > this.#segmentBytes + (this.#catalog?.length ?? 0)) return true
+    if (this.#isRotating) return true
+    if (this.#offset + bytes > this.#segmentBytes + (this.#catalog?.length ?? 0) && !this.#delaysSeal(bytes))
+      return true
     return this.#options.isDaily !== false && Math.floor(this.#time / DAY_MS) > Math.floor(this.#table.created / DAY_MS)
+  }
+
+  /** A large entry rather overfills its segment than begins the next, because the bypass would write it twice. */
+  #delaysSeal(bytes: number): boolean {
+    if (bytes <= LARGE_BODY_BYTES || !this.#bypasses) return false
+    return this.#offset <= this.#segmentBytes && this.#offset + bytes <= LOG_SEGMENT_BYTES_MAX
+  }
+
+  /** True if callers wait for their entries to be in a file, but not for a sync. */
+  get #bypasses(): boolean {
+    return this.#options.onWritten !== undefined && this.#options.isLazy?.() === true && this.#bypassed === null
   }
 
   /**
@@ -233,7 +290,15 @@ export class FolderWriter implements LogWriter {
     const head = this.#table.encodeHead(this.identity)
     this.#offset = BLOCK_HEAD_BYTES + head.length
     const neededFrom = (this.#sealedNeededFrom = this.#table.neededFrom(this.#number))
-    this.#queue.seal({foot, head, time, done: () => this.#beginUpkeep(neededFrom, time)})
+    const [next, format] = [this.#number, this.#table.format]
+    const bypass = (follows: number): SealBypass => new SealBypass(this.#dir, this.#fs, next, {follows, format})
+    this.#queue.seal({
+      foot,
+      head,
+      time,
+      bypass: this.#bypasses ? bypass : null,
+      done: () => this.#beginUpkeep(neededFrom, time),
+    })
     if (this.#catalog !== null) this.#enqueue(LOG_NOTE, [this.#catalog], this.#appended)
   }
 

@@ -8,13 +8,15 @@
  * computed when a group is written, so that every block can record what was durable before it.
  *
  * A lazy queue syncs once a second, when a caller waits (`hurry`), and before a segment ends. It keeps writing during a
- * sync, but from another thread, because a write can block for as long as the sync does.
+ * sync, but from another thread, because a write can block for as long as the sync does. So does a large entry. Callers
+ * that must survive a kill wait for `written`. During a seal, their entries take another file (seal-bypass.ts).
  *
  * A disk failure is final: after a failed fsync the kernel may have dropped the pages, and would report success the
  * next time. Nothing is acknowledged after it. The folder can still be opened again.
  */
 import {AssertionError} from '../../base/assert.ts'
 import {LOG_GROUP_ENTRIES_MAX, LOG_LAZY_SYNC_MS} from '../../constants.ts'
+import {LARGE_BODY_BYTES} from '../../record/log-entry.ts'
 import {logError} from '../log-errors.ts'
 import {LargeBody, sumOf} from '../segment/large-body.ts'
 import {BLOCK_FOOT, BLOCK_HEAD_BYTES, BLOCK_MARK, type SummedBody} from '../segment/segment-format.ts'
@@ -22,6 +24,7 @@ import {WriteBuffers, type WriteBuffer} from './write-buffers.ts'
 import type {FolderLock} from '../../disk/folder-lock.ts'
 import type {KvError} from '../../errors.ts'
 import type {OpenSegment} from '../segment/open-segment.ts'
+import type {BypassedEntry, SealBypass} from './seal-bypass.ts'
 import type {LogWriterOptions} from './log-writer-options.ts'
 
 /** Bytes of the entries that are written together; a larger entry goes alone. */
@@ -58,8 +61,20 @@ export interface Seal {
   readonly foot: Buffer
   readonly head: Buffer
   readonly time: number
+  /** Makes the bypass, given the CRC of the block before FOOT. Null: the next entries wait for the seal. */
+  readonly bypass: ((follows: number) => SealBypass) | null
   /** Called when the next segment is in place. */
   readonly done: () => void
+}
+
+function isSeal(waiting: Entry | Seal): waiting is Seal {
+  return 'foot' in waiting
+}
+
+function withRows(body: Entry['body']): BypassedEntry['body'] {
+  if (body instanceof LargeBody) return body
+  const from = body.at + BLOCK_HEAD_BYTES
+  return {...body, rows: [body.buffer.bytes.subarray(from, from + body.length)]}
 }
 
 interface Group {
@@ -67,7 +82,7 @@ interface Group {
   readonly pieces: readonly Uint8Array[]
 }
 
-export type QueueOptions = Pick<LogWriterOptions, 'isLazy' | 'hangMs' | 'onDurable' | 'onFailed'>
+export type QueueOptions = Pick<LogWriterOptions, 'isLazy' | 'hangMs' | 'onWritten' | 'onDurable' | 'onFailed'>
 
 export class WriteQueue {
   /** The number of the last append that is durable. */
@@ -80,8 +95,15 @@ export class WriteQueue {
   readonly #options: QueueOptions
   readonly #buffers = new WriteBuffers()
   #waiting: (Entry | Seal)[] = []
-  /** The number of the last append that was written; entries that were written and are not durable, and their bytes. */
+  /** The number of the last append that is in a segment, and of the last one that is in the bypass. */
   #written = 0
+  #bypassed = 0
+  /** The bypass of the last seal, until the next segment has its entries. */
+  #bypass: SealBypass | null = null
+  #dropping: Promise<void> = Promise.resolve()
+  /** Wakes the writing of the bypass while it waits for entries. */
+  #wakeBypass: (() => void) | null = null
+  /** The entries that were written and are not durable, and their bytes. */
   #unsyncedCount = 0
   #unsyncedBytes = 0
   /** A caller waits for the appends up to this number to be durable. */
@@ -106,12 +128,30 @@ export class WriteQueue {
     return this.#options.isLazy?.() === true
   }
 
+  /** True if `writeNow` would leave entries unwritten. */
+  get isLagging(): boolean {
+    const waitingBytes = this.pendingBytes - this.#unsyncedBytes
+    return !this.#isFree(performance.now()) || waitingBytes > LARGE_BODY_BYTES || this.#waiting.some(isSeal)
+  }
+
+  /** The number of the last append that is in a file. */
+  get written(): number {
+    return Math.max(this.#written, this.#bypassed)
+  }
+
+  /** True if a write in this thread is in order, and is not expected to block. `now` is in monotonic ms. */
+  #isFree(now: number): boolean {
+    const isBusy = this.#isWriting || this.#syncing !== null || now < this.#restsUntil
+    return !isBusy && this.#segment.isOpen && this.#lock.isSure()
+  }
+
   /** Rows are copied. */
   add(kind: number, rows: readonly Buffer[] | LargeBody, time: number, number: number): void {
     if (this.#failure !== null) return
     const body = rows instanceof LargeBody ? rows : this.#copy(kind, rows)
     this.#waiting.push({kind, body, time, number})
     this.pendingBytes += body.length
+    this.#wakeBypass?.()
     if (this.#isLazy && this.pendingBytes - this.#unsyncedBytes < LAZY_WRITE_BYTES)
       this.#writeTimer ??= setTimeout(this.#onWriteTimer, LAZY_WRITE_MS)
     else this.#start()
@@ -153,9 +193,8 @@ export class WriteQueue {
   writeNow(): boolean {
     if (this.#waiting.length === 0) return false
     const began = performance.now()
-    const isFree = !this.#isWriting && this.#syncing === null && began >= this.#restsUntil
     const {durable} = this
-    if (isFree && this.#segment.isOpen && this.#lock.isSure()) this.#writeGroupNow(began)
+    if (this.#isFree(began)) this.#writeGroupNow(began)
     if (this.#waiting.length > 0) this.#start()
     if (this.durable === durable) return false
     this.#options.onDurable?.(this.durable)
@@ -199,7 +238,7 @@ export class WriteQueue {
     const first = this.#waiting[0]!
     this.#isWriting = true
     try {
-      if ('foot' in first) await this.#seal(this.#waiting.shift() as Seal)
+      if (isSeal(first)) await this.#sealBeside(this.#waiting.shift() as Seal)
       else if (first.body instanceof LargeBody && !first.body.isSummed) await first.body.sum()
       else {
         const group = this.#take()
@@ -207,6 +246,8 @@ export class WriteQueue {
         await this.#timed(this.#segment.append(group.pieces))
         this.#noteWritten(group)
         this.#planSync()
+        this.#tellWritten()
+        if (this.#written >= this.#bypassed) void this.#dropBypass()
       }
     } catch (error) {
       this.fail(error)
@@ -220,7 +261,7 @@ export class WriteQueue {
     const pieces: Uint8Array[] = []
     let [bytes, from] = [0, -1]
     for (const next of this.#waiting) {
-      if ('foot' in next || (next.body instanceof LargeBody && !next.body.isSummed)) break
+      if (isSeal(next) || (next.body instanceof LargeBody && !next.body.isSummed)) break
       bytes += next.body.length
       if (entries.length === LOG_GROUP_ENTRIES_MAX || (bytes > GROUP_BYTES_MAX && entries.length > 0)) break
       entries.push(next)
@@ -298,6 +339,55 @@ export class WriteQueue {
     if (onDurable) queueMicrotask(() => onDurable(durable))
   }
 
+  #tellWritten(): void {
+    if (this.#failure === null && this.#options.onWritten) queueMicrotask(this.#options.onWritten)
+  }
+
+  /** Seals the segment, and meanwhile writes the entries behind the seal to its bypass. */
+  async #sealBeside(seal: Seal): Promise<void> {
+    await this.#dropBypass()
+    const bypass = seal.bypass?.(this.#segment.crc)
+    if (!bypass) return this.#seal(seal)
+    let isSealing = true
+    // If the bypass fails, its entries only wait longer. The seal finds out whether the disk has failed.
+    const bypassing = this.#fill(bypass, () => isSealing).catch(() => undefined)
+    try {
+      await this.#seal(seal)
+    } finally {
+      isSealing = false
+      this.#wakeBypass?.()
+      await bypassing
+      await bypass.close()
+    }
+  }
+
+  async #fill(bypass: SealBypass, isSealing: () => boolean): Promise<void> {
+    for (let count = 0; isSealing() && this.#failure === null;) {
+      const rest = this.#waiting.slice(count)
+      const end = rest.findIndex(isSeal)
+      if (end === 0) return
+      if (rest.length === 0) {
+        await new Promise<void>((resolve) => (this.#wakeBypass = resolve))
+        this.#wakeBypass = null
+        continue
+      }
+      const entries = (end < 0 ? rest : rest.slice(0, end)) as Entry[]
+      this.#bypass = bypass
+      await this.#lock.confirm()
+      await bypass.append(entries.map(({kind, time, body}) => ({kind, time, body: withRows(body)})))
+      count += entries.length
+      this.#bypassed = entries.at(-1)!.number
+      this.#tellWritten()
+    }
+  }
+
+  /** Resolves when there is no bypass file. */
+  #dropBypass(): Promise<void> {
+    if (this.#bypass !== null) this.#dropping = this.#bypass.remove()
+    this.#bypass = null
+    return this.#dropping
+  }
+
   /** All that was written becomes durable, unless the disk fails. */
   async #syncAll(): Promise<void> {
     for (this.#planSync(true); this.#syncing !== null; this.#planSync(true)) await this.#syncing
@@ -341,11 +431,18 @@ export class WriteQueue {
     this.#options.onFailed?.(this.#failure)
   }
 
-  /** All that was added becomes durable, unless the disk fails. */
-  async drain(): Promise<void> {
+  /** All that was added becomes durable. Returns the disk's failure, if there is one. */
+  async settle(): Promise<KvError | null> {
     this.#start()
     while (this.#running !== null) await this.#running
     await this.#syncAll()
+    return this.#failure
+  }
+
+  /** Like `settle`, after the last entry. */
+  async drain(): Promise<void> {
+    await this.settle()
+    if (this.#failure === null) await this.#dropBypass()
     for (const timer of [this.#writeTimer, this.#syncTimer]) if (timer) clearTimeout(timer)
     this.#buffers.close()
   }

@@ -4,8 +4,8 @@
  *   apply the peers' packets -> flush the core -> one write to each peer -> write the log
  *   -> send the replies (clients/turn.ts)
  *
- * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. Packets
- * wait for this callback so that a turn can limit how many bytes of them it applies. With `--fsync always` they do not
+ * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. If the log
+ * cannot be written at once, the replies and acknowledgements that depend on it wait for a later turn. Packets wait for this callback so that a turn can limit how many bytes of them it applies. With `--fsync always` they do not
  * wait: the log then syncs them in the thread pool, and the loop goes on.
  *
  * Published messages do not wait either, as long as the turn's limit allows. Otherwise a SUBSCRIBE or UNSUBSCRIBE that
@@ -40,7 +40,7 @@ export interface TurnEndParts {
   readonly net: Pick<PeerNet, 'cork' | 'uncork'>
   readonly journal: Pick<JournalFolder, 'writeNow'> | null
   readonly find: FindConnection
-  cluster(): Pick<Cluster, 'journal' | 'receive' | 'flush' | 'record' | 'gate'> | null
+  cluster(): Pick<Cluster, 'journal' | 'receive' | 'flush' | 'record' | 'wrote' | 'gate'> | null
 }
 
 /** A packet, or a callback that reports an opened or closed peer connection. */
@@ -130,12 +130,19 @@ export class TurnEnd implements TurnListener {
     if (this.#arrivals.length > 0) this.soon()
   }
 
+  #flush(): void {
+    this.#send()
+    this.#write()
+  }
+
   /**
    * With `--fsync always` a journal write is durable on return, so the core is flushed again to report that at once.
    */
-  #flush(): void {
-    this.#send()
-    if (this.#parts.journal?.writeNow()) this.#send()
+  #write(): void {
+    const {journal, clock} = this.#parts
+    if (journal === null) return
+    const isSynced = journal.writeNow()
+    if (this.#parts.cluster()?.wrote(clock.now()) || isSynced) this.#send()
   }
 
   #send(): void {
@@ -160,6 +167,6 @@ export class TurnEnd implements TurnListener {
     if (!cluster?.journal?.isOn) return
     if (cluster.journal.mode === 'always') return this.#flush()
     cluster.record(this.#parts.clock.now())
-    this.#parts.journal?.writeNow()
+    this.#write()
   }
 }

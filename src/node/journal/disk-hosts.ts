@@ -42,6 +42,8 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
   await journal?.begin(incarnation, {
     ...common,
     engine,
+    // The flush that follows every input asks the journal how far it has written.
+    wrote: () => owner.input(() => undefined),
     isSettled: () => isSettled(owner.cluster()),
     failed: (problem) =>
       owner.input((core, now) => {

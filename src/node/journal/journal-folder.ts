@@ -83,6 +83,8 @@ export class JournalFolder implements JournalSink {
   #waiting: Waiting[] = []
   /** The number of entries appended since the last reset. */
   #count = 0
+  /** The core's entry number minus the writer's number for the same entry. */
+  #offset = 0
   /** The system's error text while the journal cannot be written, otherwise ''. */
   #problem = ''
   #reopening: Promise<void> = Promise.resolve()
@@ -222,6 +224,14 @@ export class JournalFolder implements JournalSink {
     await this.#opening
   }
 
+  get written(): number {
+    return this.#writer === null ? 0 : this.#writer.written + this.#offset
+  }
+
+  get isLagging(): boolean {
+    return this.#writer?.isLagging ?? true
+  }
+
   hurry(): void {
     this.#writer?.hurry()
   }
@@ -231,7 +241,7 @@ export class JournalFolder implements JournalSink {
   }
 
   /**
-   * Writes the appended entries to the file, so that a crash of this process loses no change that is acknowledged next.
+   * Writes the appended entries to the file, unless the journal lags. Their replies wait until `written` covers them.
    * Returns true if this made more entries durable.
    */
   writeNow(): boolean {
@@ -281,8 +291,6 @@ export class JournalFolder implements JournalSink {
     if (await makeFolder(this.dir)) await this.#writeIncarnations()
     const host = (): JournalHost | null => this.#host
     const proof = Promise.withResolvers<void>()
-    // The core's entry number minus the writer's number for the same entry.
-    let offset = 0
     const writer: FolderWriter = await openLogWriter(this.dir, {
       identity: {clusterId, nodeId: this.#nodeId},
       ...OWN_LOG,
@@ -293,9 +301,10 @@ export class JournalFolder implements JournalSink {
       },
       onNeeded: (segment) => this.#host?.renew(this.#writer?.neededBy(segment) ?? []),
       isLazy: () => this.#host?.mode() !== 'always',
+      onWritten: () => this.#host?.wrote(),
       onDurable: (number) => {
         proof.resolve()
-        if (writer === this.#writer) this.#host?.durable(Math.max(0, number + offset))
+        if (writer === this.#writer) this.#host?.durable(Math.max(0, number + this.#offset))
       },
       onFailed: (error) => {
         proof.reject(error)
@@ -317,7 +326,7 @@ export class JournalFolder implements JournalSink {
       await writer.close()
       throw error
     }
-    offset = this.#count - this.#waiting.length - 1
+    this.#offset = this.#count - this.#waiting.length - 1
     this.#isUpkeepOk = true
     this.#meter.begin()
     return writer

@@ -29,6 +29,8 @@ export interface JournalHost {
   mode(): FsyncMode
   /** Returns the feature level of the records that are being appended. */
   level(): number
+  /** Called when entries that `writeNow` has left are in the file. */
+  wrote(): void
   /** Called when all entries up to number `mark` are durable. */
   durable(mark: number): void
   /** Called when the journal cannot be written. `problem` is the system's error text. */

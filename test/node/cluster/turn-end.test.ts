@@ -23,6 +23,7 @@ function make(
     receive: note('apply'),
     flush: note('flush'),
     record: () => undefined,
+    wrote: () => false,
     gate: {groupCommit} as Gate,
   }
   const end = new TurnEnd({

@@ -91,6 +91,8 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
       else loose(cluster, link, type, body)
     },
     mark: () => (cluster.logsLate ? 0 : (cluster.recorder?.mark ?? cluster.journal?.ackMark ?? 0)),
+    writeMark: () => cluster.journal?.writeMark ?? 0,
+    written: () => cluster.journal!.written,
     takesParts: () => cluster.map.level >= LEVEL_PARTS,
     broken: () => {
       host.event('link-broken', {peer: id})

@@ -20,6 +20,10 @@ export interface LinkHost {
    * none.
    */
   mark(): number
+  /** Like `mark`, for an entry that need only be in the journal's file. Absent without a journal. */
+  writeMark?(): number
+  /** The last entry that is in the journal's file. */
+  written?(): number
   /** True if the peer understands PART messages. If the method is absent, it does not. */
   takesParts?(): boolean
 }

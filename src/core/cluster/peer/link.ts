@@ -79,7 +79,7 @@ export class Link {
   /** The last received packet that may be acknowledged. It is below `#inSeq` while some data is not durable yet. */
   #settledSeq = 0
   #releasedMark = 0
-  readonly #unsettled: {readonly seq: number; readonly mark: number}[] = []
+  readonly #unsettled: {readonly seq: number; readonly mark: number; readonly writeMark: number}[] = []
   #sent: Sent[] = []
   readonly #writer: PacketWriter
   readonly #refusals = new Refusals()
@@ -308,7 +308,7 @@ export class Link {
     }
     this.#inSeq = seq
     this.#parts.push(packet.subarray(LINK_HEAD_BYTES))
-    if (packet[1] === 1) return this.#settle(seq, 0)
+    if (packet[1] === 1) return this.#settle(seq, 0, 0)
     const body = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts)
     this.#parts = []
     for (let at = 0; at + MESSAGE_HEAD_BYTES <= body.length;) {
@@ -317,23 +317,29 @@ export class Link {
       if (this.isDeaf) return
       at = end
     }
-    this.#settle(seq, this.#host.mark())
+    this.#settle(seq, this.#host.mark(), this.#host.writeMark?.() ?? 0)
   }
 
-  #settle(seq: number, mark: number): void {
-    this.#unsettled.push({seq, mark})
+  #settle(seq: number, mark: number, writeMark: number): void {
+    this.#unsettled.push({seq, mark, writeMark})
     this.release(this.#releasedMark)
   }
 
-  /** Allows the acknowledgement of received packets whose log entries, up to number `mark`, are now durable. */
-  release(mark: number): void {
+  /**
+   * Allows the acknowledgement of received packets whose log entries, up to number `mark`, are now durable, and of
+   * those that waited only for a write which has happened. Returns true if there were any.
+   */
+  release(mark: number): boolean {
     this.#releasedMark = mark
     let count = 0
-    while (count < this.#unsettled.length && this.#unsettled[count]!.mark <= mark) {
-      this.#settledSeq = this.#unsettled[count++]!.seq
-      this.#owesAck = true
+    for (const packet of this.#unsettled) {
+      if (packet.mark > mark || (packet.writeMark > 0 && packet.writeMark > this.#host.written!())) break
+      this.#settledSeq = packet.seq
+      count++
     }
+    if (count === 0) return false
     this.#unsettled.splice(0, count)
+    return (this.#owesAck = true)
   }
 
   #takeAck(packet: Buffer, now: number): void {

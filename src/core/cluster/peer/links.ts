@@ -67,9 +67,12 @@ export class Links {
     return link
   }
 
-  release(mark: number): void {
+  /** Returns true if an acknowledgement has become due. */
+  release(mark = this.released): boolean {
     this.released = mark
-    for (const link of this.all) link.release(mark)
+    let isDue = false
+    for (const link of this.all) if (link.release(mark)) isDue = true
+    return isDue
   }
 
   /** Passes a packet to the link of the incarnation that sent it. `now` is in monotonic ms. */

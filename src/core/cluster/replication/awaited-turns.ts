@@ -1,4 +1,4 @@
-/** The turns whose replies wait for this node's own disk, under `--fsync always`. */
+/** The turns whose replies wait for this node's journal: for its sync under `--fsync always`, otherwise for its write. */
 
 export class AwaitedTurns {
   /** The waiting turns, oldest first. `mark` is the number of the turn's last journal entry. */
@@ -18,7 +18,7 @@ export class AwaitedTurns {
     this.#turns.push({ticket, mark})
   }
 
-  /** Releases the turns whose journal entries, up to number `mark`, are now durable. */
+  /** Releases the turns whose journal entries, up to number `mark`, are now safe. */
   release(mark: number): void {
     let count = 0
     while (count < this.#turns.length && this.#turns[count]!.mark <= mark) count++

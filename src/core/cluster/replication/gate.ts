@@ -1,6 +1,7 @@
 /**
  * Decides when a reply may be sent. Every in-sync replica must have acknowledged all data that the reply depends on
- * (rules R3 and R6). The lease must also be valid, which is checked after the value was read (R7).
+ * (rules R3 and R6), and that data must be in this node's journal file. The lease must also be valid, which is checked
+ * after the value was read (R7).
  *
  *   execute ... touch(bucket)      the reply depends on these keys of this bucket, or on all of it
  *   end of the chunk: seal         nothing unacknowledged, lease good -> the replies go out as they are;
@@ -19,16 +20,18 @@ import type {Client, KeyPositions} from '../clients.ts'
 
 /** A pseudo bucket number that stands for all buckets. */
 const ALL = -1
+const NO_BUCKETS: readonly number[] = []
 
 export interface Barrier {
   readonly session: Client
+  /** The buckets whose changes lack an acknowledgement or a sync. */
   readonly buckets: readonly number[]
   /**
    * The buckets that were accessed without a valid lease. Their replies wait for the next lease. Empty if the lease was
    * valid, and ALL stands for every bucket.
    */
   readonly unproven: readonly number[]
-  /** The highest ticket of the changes in `buckets` that the replies depend on. */
+  /** The highest ticket of the changes that the replies depend on. */
   readonly ticket: number
   isOpen: boolean
   /**
@@ -69,6 +72,8 @@ export class Gate {
   readonly #gone = new Set<Client>()
   /** False only if no barrier has `unproven` buckets, which saves searching them. */
   #hasUnproven = false
+  /** False only if no barrier waits for nothing but the journal's write. */
+  #awaitsWrite = false
   /** Counts the chunks of replies that accessed keys. The copier uses it to detect active clients. */
   sealCount = 0
   /** Monotonic ms until which reads may be answered. */
@@ -99,13 +104,15 @@ export class Gate {
   touch(bucket: number, isWrite: boolean, command: KeyPositions | null = null, request: Request | null = null): void {
     this.#note(bucket)
     let ticket = this.#effects.ticketOf[bucket]!
-    if (ticket === 0 || this.#sets.isAlone || this.isAckEarly || (this.isReadDirty && !isWrite)) return
-    if (this.#sets.isClean(bucket, ticket)) return
-    if (command !== null && request !== null) {
+    if (ticket === 0 || this.isAckEarly || (this.isReadDirty && !isWrite)) return
+    const sets = this.#sets
+    const isClean = sets.isAlone || sets.isClean(bucket, ticket)
+    if (isClean && (ticket <= this.#ticket || (!isWrite && sets.isWritten(ticket)))) return
+    // A write that waits only for the journal nearly always has the bucket's newest ticket, so its keys are not hashed.
+    if (command !== null && request !== null && !(isClean && isWrite))
       ticket = this.#ticketOfKeys(bucket, command, request)
-      if (this.#sets.isClean(bucket, ticket)) return
-    }
     if (ticket > this.#ticket) this.#ticket = ticket
+    if (isClean || sets.isClean(bucket, ticket)) return
     const {length} = this.#buckets
     if (length === 0 || this.#buckets[length - 1] !== bucket) this.#buckets.push(bucket)
   }
@@ -162,11 +169,21 @@ export class Gate {
     this.#cutOff()
     if (now >= this.leaseUntil && !this.isLeaseIgnored) this.#renewLease(now)
     const hasLease = now < this.leaseUntil || this.isLeaseIgnored
-    if (this.#buckets.length === 0 && hasLease) return null
-    const unproven = hasLease ? [] : this.#touched.slice(0, count)
-    const barrier = {session, buckets: this.#buckets, unproven, ticket: this.#ticket, isOpen: false, isDelayed: true}
-    this.#buckets = []
+    const ticket = this.#ticket
+    const isClean = this.#buckets.length === 0
     this.#ticket = 0
+    if (isClean && hasLease && this.#sets.isWritten(ticket)) return null
+    const unproven = hasLease ? NO_BUCKETS : this.#touched.slice(0, count)
+    const barrier = {
+      session,
+      buckets: isClean ? NO_BUCKETS : this.#buckets,
+      unproven,
+      ticket,
+      isOpen: false,
+      isDelayed: true,
+    }
+    if (isClean) this.#awaitsWrite = true
+    else this.#buckets = []
     this.#barriers.push(barrier)
     this.groupCommit.waits(session, now)
     if (unproven.length > 0) this.#hasUnproven = true
@@ -183,13 +200,20 @@ export class Gate {
     if (this.#barriers.length === 0) return
     if (now >= this.leaseUntil && !this.isLeaseIgnored) return
     const opened: Client[] = []
+    this.#awaitsWrite = false
     this.#retain((barrier) => {
       if (!this.#isClean(barrier)) return true
+      if (!this.#sets.isWritten(barrier.ticket)) return (this.#awaitsWrite = true)
       barrier.isOpen = true
       if (barrier.isDelayed) opened.push(barrier.session)
       return false
     })
     for (const session of opened) this.#host.release(session)
+  }
+
+  /** Like `progress`, after the journal has written entries. */
+  wrote(now: number): void {
+    if (this.#awaitsWrite) this.progress(now)
   }
 
   /**

@@ -13,7 +13,8 @@
  *   always     the change is on this disk before it is acknowledged, by a master to its client or by a replica to its
  *              master
  *   everysec   a bucket's complete snapshot is on disk before this node counts as a copy; changes follow within a
- *              second
+ *              second. A change is in the master's file before it is acknowledged, so it survives a kill. A replica
+ *              writes it right after its acknowledgement, or before if its sink lags
  *   no         nothing is written
  *
  * The sink numbers its input, and reports by these numbers what is durable (`Cluster.logged`).
@@ -79,7 +80,11 @@ export class Journal {
   #endsSnapshot = false
   /** The entry that must be durable before received data is acknowledged. This slows masters to the disk's pace. */
   #receivedMark = 0
+  /** The last entry with records from a master. */
+  #lastReceived = 0
   readonly turns = new AwaitedTurns()
+  /** The buckets whose changes are in no entry, but only in a snapshot that is not durable yet, with their ticket. */
+  readonly #rewritten = new Map<number, number>()
   readonly #snapshots: JournalSnapshots
   readonly window: DiskWindow
   /**
@@ -159,6 +164,7 @@ export class Journal {
     this.isBroken = false
     this.turns.release(Number.POSITIVE_INFINITY)
     this.#unsaved.clear()
+    this.#rewritten.clear()
     this.#owed.clear()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#goOn(bucket, positions, copies[bucket]!)
     // Data received during the failure is acknowledged once a later entry is durable, so write one.
@@ -273,6 +279,7 @@ export class Journal {
     this.#empty.delete(bucket)
     this.#snapshots.cancel(bucket)
     this.#unsaved.delete(bucket)
+    this.#rewritten.delete(bucket)
     this.#owed.delete(bucket)
     this.#snapshots.stale.delete(bucket)
   }
@@ -314,6 +321,7 @@ export class Journal {
   /** Logs the records that this replica received from a master and applied. */
   received(kind: typeof LOG_RECORDS | typeof LOG_SNAPSHOT, body: Buffer): void {
     if (this.#isWriting) this.#append(kind, body)
+    if (kind === LOG_RECORDS) this.#lastReceived = this.#mark
     const awaited = this.window.awaitedMark(kind === LOG_SNAPSHOT ? PORTIONS_FOR_SNAPSHOTS : PORTIONS_FOR_CHANGES)
     this.#receivedMark = Math.max(this.#receivedMark, awaited)
   }
@@ -332,17 +340,44 @@ export class Journal {
     this.#await(ticket)
   }
 
-  /** Begins a new snapshot of a bucket that has changes which were not logged. */
-  rewrite(bucket: number): void {
+  /** Begins a new snapshot of a bucket whose changes with this ticket were not logged. Their replies wait for it. */
+  rewrite(bucket: number, ticket: number): void {
     if (!this.#isWriting || this.#state[bucket] === OFF) return
+    this.#rewritten.getOrInsert(bucket, ticket)
     this.#snapshots.stale.delete(bucket)
     this.#beginSnapshot(bucket)
   }
 
   #await(ticket: number): void {
     // While the disk is failing, the first waiting turn already blocks all later ones.
-    const isAwaited = this.mode === 'always' && !this.acksEarly
+    const isAwaited = this.mode === 'always' ? !this.acksEarly : this.#mark > this.written
     if (isAwaited && (!this.isBroken || this.turns.isEmpty)) this.turns.add(ticket, this.#mark)
+  }
+
+  /** True if replies wait until their changes are in the file. With `always` they wait for more (`turns`). */
+  get awaitsWrites(): boolean {
+    return this.mode === 'everysec' && !this.isBroken
+  }
+
+  /** The number of the last entry that is in the file. Infinity if nothing waits for that. */
+  get written(): number {
+    return (this.awaitsWrites ? this.#sink.written : undefined) ?? Number.POSITIVE_INFINITY
+  }
+
+  /** True if all logged changes up to this ticket are in the file. */
+  hasWritten(ticket: number): boolean {
+    if (this.turns.cleanTicket < ticket) return false
+    return this.#rewritten.size === 0 || this.#rewritten.values().every((first) => first > ticket)
+  }
+
+  /** The entry that must be in the file before the records received so far may be acknowledged, or 0. */
+  get writeMark(): number {
+    return this.#lastReceived > this.written && this.#sink.isLagging === true ? this.#lastReceived : 0
+  }
+
+  /** Called when the sink may have written more entries. */
+  wrote(): void {
+    if (this.awaitsWrites) this.turns.release(this.written)
   }
 
   /**
@@ -375,6 +410,7 @@ export class Journal {
     for (const [bucket, end] of this.#unsaved) {
       if (end > mark) continue
       this.#unsaved.delete(bucket)
+      this.#rewritten.delete(bucket)
       this.#owed.delete(bucket)
     }
     if (this.#owed.size === 0) this.#released = mark

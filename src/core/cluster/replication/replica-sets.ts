@@ -126,7 +126,7 @@ export class ReplicaSets {
     return this.#setOf[bucket]?.required.some((index) => this.#linkOf(index)?.lanes.sending.has(bucket)) ?? false
   }
 
-  /** True if no reply ever has to wait for a write: there are no required peers, and the fsync mode is not `always`. */
+  /** True if no reply has to wait for a peer or a sync: there are no required peers, and the mode is not `always`. */
   get isAlone(): boolean {
     return !this.#hasPeers && this.#doubted.size === 0 && this.journal?.mode !== 'always'
   }
@@ -149,6 +149,16 @@ export class ReplicaSets {
       if (!link || link.cleanTicket < ticket || link.lanes.cleanTicket(bucket) < ticket) missing++
     }
     return missing <= (this.acksMajority ? set.required.length / 2 : 0)
+  }
+
+  /** True if the records up to this ticket are in the journal's file, or if replies do not wait for that. */
+  isWritten(ticket: number): boolean {
+    const {journal} = this
+    if (ticket === 0 || !journal?.awaitsWrites) return true
+    if (!journal.hasWritten(ticket)) return false
+    if (ticket < this.#effects.ticket) return true
+    for (const {writer} of this.#sets.values()) if (writer.pendingBytes > 0) return false
+    return !this.#effects.holdsAnyBack
   }
 
   /**
@@ -228,7 +238,7 @@ export class ReplicaSets {
       if (bytesOf(rows) > this.entryBytesMax) oversized.add(bucket)
       if (!oversized.has(bucket)) this.journal?.changedRows(rows, ticket)
     }
-    for (const bucket of oversized) this.journal?.rewrite(bucket)
+    for (const bucket of oversized) this.journal?.rewrite(bucket, ticket)
   }
 
   #assignLate(): void {

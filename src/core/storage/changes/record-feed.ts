@@ -166,6 +166,10 @@ export class RecordFeed {
     return this.#followed.size > 0 && (this.#followed.get(bucket)?.writer.pendingBytes ?? 0) > 0
   }
 
+  get holdsAnyBack(): boolean {
+    return this.#followed.size > 0 && this.#followed.keys().some((bucket) => this.isHeldBack(bucket))
+  }
+
   /** Opens a group: every receiver applies the records until `endGroup` atomically. Groups nest. */
   beginGroup(): void {
     this.#groupDepth++

@@ -12,7 +12,7 @@ function makeGate(): {gate: Gate; session: Session; told: string[]; setClean: (i
   const told: string[] = []
   let isClean = true
   const effects = new RecordFeed() as Effects
-  const sets = {isClean: () => isClean} as unknown as ReplicaSets
+  const sets = {isClean: () => isClean, isWritten: () => true} as unknown as ReplicaSets
   const host = {release: () => told.push('release'), abort: () => told.push('abort')}
   const gate = new Gate(effects, sets, host, () => undefined)
   gate.leaseUntil = 100

@@ -104,3 +104,12 @@ test('a log that has a bucket several times is read into memory for one', () => 
   }
   expect(read()).toBe(read())
 })
+
+test('a change that fits no entry counts as written only when the new snapshot of its bucket is durable', () => {
+  const {journal, entries} = makeJournal(3 * VALUE_BYTES)
+  journal.rewrite(BUCKET, 7)
+  work(journal)
+  expect([journal.hasWritten(6), journal.hasWritten(7)]).toEqual([true, false])
+  journal.logged(entries.length)
+  expect(journal.hasWritten(7)).toBe(true)
+})

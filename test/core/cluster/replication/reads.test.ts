@@ -30,7 +30,10 @@ beforeEach(() => {
   client = stage.connect()
   const {effects} = stage.engine
   clean = Infinity
-  const sets = {isClean: (_: number, ticket: number) => ticket <= clean} as unknown as ReplicaSets
+  const sets = {
+    isClean: (_: number, ticket: number) => ticket <= clean,
+    isWritten: () => true,
+  } as unknown as ReplicaSets
   const host = {release: () => undefined, abort: () => undefined}
   gate = stage.engine.gate = new Gate(stage.engine.effects, sets, host, () => undefined)
   gate.leaseUntil = Infinity
