@@ -22,7 +22,7 @@ const ORDERS = {
     'session/',
     'host.ts',
     'stats/ waiting/',
-    'backup/ database/ faults/',
+    'backup/ database/ faults/ undo/',
     'look-ahead.ts pubsub/ tracking/',
     'search/ sentinel/',
     'ports.ts',

@@ -3,6 +3,7 @@ import {untilInterrupted} from '../src/tools/cluster/wait.ts'
 import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
 import {withCluster} from '../src/cli/connection/connect.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
+import {wholeNumber} from '../src/cli/framework/flags.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 import {counted, formatBytes} from '../src/tools/text/units.ts'
 import {requireFixedTime} from '../src/cli/log/log-flags.ts'
@@ -10,7 +11,7 @@ import {Progress, progressBar} from '../src/cli/output/progress.ts'
 import {exportCluster, exportFile, type ExportResult, type SourceOptions} from '../src/tools/transfer/export.ts'
 import {redisFileFlags} from '../src/cli/transfer/redis-flags.ts'
 import {byDatabase, keysAndLibraries, listed} from '../src/cli/transfer/summary.ts'
-import {BUCKET_COUNT} from '../src/constants.ts'
+import {BUCKET_COUNT, DATABASES_MAX} from '../src/constants.ts'
 import {requireNoFile} from '../src/datalog/rebuild/export-rdb.ts'
 import {writeIndexCommands} from '../src/tools/transfer/index-commands.ts'
 
@@ -57,7 +58,15 @@ export default class Export extends BaseCommand {
       description: 'The format for hashes whose fields expire. With drop, the fields lose their expiries.',
     })(),
     'cluster-keys': Flags.boolean({
-      description: 'Write all keys under their stored names, so that {1}name is not taken for a key of database 1.',
+      description: 'Write all keys into database 0 under their stored names, such as {1}name for a key of database 1.',
+    }),
+    databases: wholeNumber({
+      min: 0,
+      max: DATABASES_MAX,
+      helpValue: 'count',
+      dependsOn: ['from'],
+      exclusive: ['cluster-keys'],
+      description: 'How many databases the cluster had, if the file does not say. 0 if it had no standalone port.',
     }),
     'skip-unsupported': redisFileFlags['skip-unsupported'],
   }
@@ -70,6 +79,7 @@ export default class Export extends BaseCommand {
       until: flags.until === undefined ? undefined : requireFixedTime('until', flags.until),
       fieldExpiry: flags['field-expiry'],
       isOfCluster: flags['cluster-keys'],
+      databases: flags.databases,
       skipsUnsupported: flags['skip-unsupported'],
       onFindings: (found) =>
         remarks.push(...found.unsupportedLines().map((line) => `Skipped ${line}.`), ...found.notes),
@@ -97,9 +107,9 @@ export default class Export extends BaseCommand {
 }
 
 function remarksOn({keys, untagged, droppedExpiries, databases: {length}}: ExportResult): string[] {
-  const mixed = `${counted(untagged, 'key')} of the cluster port went into database 0, and names such as {1}name into their databases.`
+  const mixed = `${counted(untagged, 'key')} of the cluster port went into database 0, beside the keys of the databases.`
   return [
-    ...(untagged > 0 && untagged < keys ? [`${mixed} --cluster-keys keeps all names.`] : []),
+    ...(untagged > 0 && untagged < keys ? [mixed] : []),
     ...(droppedExpiries > 0 ? [`The fields of ${counted(droppedExpiries, 'key')} have lost their expiries.`] : []),
     ...(length > USUAL_DATABASES ? [`The server that loads it needs the setting: databases ${length}`] : []),
   ]

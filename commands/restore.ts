@@ -44,8 +44,8 @@ export default class Restore extends BaseCommand {
     With --db, only the keys of that database are restored, into a cluster that keeps serving. The database must be
     empty, unless you add --replace. A data log can give the keys as of an earlier time.
 
-    With --undo, a data log brings back the keys and search indexes that a FLUSHDB or FLUSHALL has deleted. All
-    databases keep serving, and keys that were written since the flush stay.
+    With --undo, a data log brings back the keys and search indexes that a FLUSHDB, FLUSHALL or FT.DROPINDEX DD
+    has deleted. All databases keep serving, and keys that were written or deleted since stay as they are.
   `
   static override examples = [
     '<%= config.bin %> restore kv.backup',
@@ -70,7 +70,7 @@ export default class Restore extends BaseCommand {
       min: 1,
       helpValue: 'id',
       exclusive: ['db', 'into', 'replace', 'until', 'before-event', 'before-record', 'abort'],
-      description: 'Undo this FLUSHDB or FLUSHALL in place; see kv events.',
+      description: 'Undo this FLUSHDB, FLUSHALL or FT.DROPINDEX DD in place; see kv events.',
     }),
     db: wholeNumber({...DATABASE, description: 'Restore only this database of the file.'}),
     into: wholeNumber({...DATABASE, description: 'The database that gets its keys. Default: the same number.'}),
@@ -88,7 +88,10 @@ export default class Restore extends BaseCommand {
       dependsOn: ['db'],
       description: 'Like --before-event, but for any change that kv log tail shows.',
     }),
-    'accept-loss': Flags.boolean({description: 'Go on if the files lack buckets; those stay empty.'}),
+    'accept-loss': Flags.boolean({
+      description:
+        'Go on if the files lack buckets, which stay empty. For --undo: if the log may lack later deletions.',
+    }),
     'allow-open': Flags.boolean({description: 'Restore protected data into a cluster that needs no password.'}),
     'dry-run': Flags.boolean({description: 'Check the file and the cluster, and write no key.'}),
     yes: Flags.boolean({char: 'y', description: 'Do not ask for confirmation.'}),

@@ -62,6 +62,7 @@ import {admit, rejectUnknown} from './execution/admission/admission.ts'
 import {Defrag} from './storage/keyspace/defrag.ts'
 import {Scripting} from './execution/script/scripting.ts'
 import {DatabaseSizes} from './execution/sizes/database-sizes.ts'
+import {TagUsage} from './execution/database/tag-usage.ts'
 import {Following} from './execution/database/following.ts'
 import type {Command} from './execution/command/command.ts'
 import type {Handler} from './execution/handlers.ts'
@@ -77,6 +78,7 @@ import {noteWrite} from './execution/session/written-buckets.ts'
 import {warnOfBusyScripts} from './execution/cluster-wide/busy-ping.ts'
 import {Runner} from './execution/script-runner/runner.ts'
 import {Backups} from './execution/backup/backups.ts'
+import {Undos} from './execution/undo/undos.ts'
 import {PeerRelay} from './execution/pubsub/relay.ts'
 import {MoveNotices} from './execution/topology/move-notices.ts'
 import {followMap} from './execution/topology/follow-map.ts'
@@ -139,6 +141,7 @@ export class Engine {
   relay: PeerRelay | null = null
   cluster: Cluster | null = null
   readonly databases = new Databases()
+  readonly tagUsage: TagUsage = new TagUsage(this)
   readonly following = new Following()
   readonly receiptKeys = RECEIPT_KEYS
   readonly databaseSizes: DatabaseSizes = new DatabaseSizes(this)
@@ -162,6 +165,7 @@ export class Engine {
   /** Another node's cluster map, used during startup. Null if this node has its own map, or knows no other node. */
   borrowedMap: BorrowedMap | null = null
   readonly backups: Backups = new Backups(this)
+  readonly undos: Undos = new Undos(this)
   /** Writes to a bucket with fewer in-sync replicas than this are refused. 0 turns the check off. */
   minReplicas = 0
   /** How long the cluster waits for this node when it restarts. */
@@ -239,6 +243,7 @@ export class Engine {
 
   followMap(map: ClusterMap, self: MemberInfo): void {
     followMap(this, map, self)
+    this.undos.follow(map)
   }
 
   /** The command that was executed last. Use this only after a command has run. */
@@ -354,6 +359,7 @@ export class Engine {
     this.blocking.forget(session)
     this.waits.forget(session)
     this.backups.forget(session)
+    this.undos.forget(session)
     this.#scripting?.forget(session)
   }
 
@@ -417,6 +423,7 @@ export class Engine {
     this.databaseSizes.tick()
     this.backups.tick()
     this.events.tick()
+    this.tagUsage.share()
     this.stats.hotKeys.tick(unixMs)
     this.sentinel.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
@@ -471,6 +478,7 @@ export class Engine {
     left -= left * SHARE - this.parking.work(left * SHARE)
     if (this.blocking.isReady) this.blocking.serve()
     this.calls.work()
+    this.tagUsage.share()
     const owesAnswers = this.blocking.deliver()
     this.waits.look('work')
     const isResting = this.#scripting?.work() ?? false
@@ -549,6 +557,10 @@ export class Engine {
   #perform(context: Context, command: Command): boolean {
     context.command = command
     context.hasFailed = false
+    const {bucket, session} = context
+    const {unused} = this.tagUsage
+    if (bucket >= 0 && (session.database === NO_DATABASE ? unused.cluster : unused.databases)[bucket] !== 0)
+      this.tagUsage.noteCommand(session.database, command, context.request)
     const run = command.run as Handler
     run(context)
     if (context.session.tracking?.remembers && context.bucket >= 0) this.#remember(context, command)

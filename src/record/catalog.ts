@@ -3,6 +3,7 @@
  * cluster map, savefiles and data logs all use it, from feature level 5 on.
  */
 import {FSYNC_MODES, type FsyncMode} from '../base/fsync-mode.ts'
+import {isTagUsers, ownerOfKeys, type KeyOwners, type TagUsers} from '../base/key-owner.ts'
 import {databaseOfTag, isSpread, type Spread} from '../base/spread.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../constants.ts'
 import {LOG_NOTE} from './log-entry.ts'
@@ -46,6 +47,8 @@ export interface CatalogContent {
   readonly users?: readonly StoredUser[]
   /** From feature level 9 on. */
   readonly indexes?: readonly StoredIndex[]
+  /** From feature level 10 on. */
+  readonly tagUsers?: TagUsers
 }
 
 /** The settings that a cluster has agreed on. The flags and files of single nodes are not included. */
@@ -55,7 +58,7 @@ export interface RecordedConfig {
   /** notify-keyspace-events of the standalone port, as the catalog has it. */
   readonly databaseEvents: number
   readonly fsync: FsyncMode
-  /** How many databases clients could select; 0 without a standalone port. Only backups have it. */
+  /** How many databases clients could select; 0 without a standalone port. A data log knows only the latter. */
   readonly databases?: number
 }
 
@@ -114,7 +117,8 @@ export function isPermutation(value: unknown): boolean {
 export function isCatalogContent(value: unknown): value is CatalogContent {
   return isListOf(
     [value],
-    ({scripts, libraries, databaseTags = [], users = [], indexes = [], spread}) =>
+    ({scripts, libraries, databaseTags = [], users = [], indexes = [], spread, tagUsers}) =>
+      (tagUsers === undefined || isTagUsers(tagUsers)) &&
       (spread === undefined || isSpread(spread)) &&
       isPermutation(databaseTags) &&
       isUserList(users) &&
@@ -134,23 +138,43 @@ export function isRecordedConfig(value: unknown): value is RecordedConfig {
   )
 }
 
-/**
- * The number of databases that clients must be able to select to reach the keys with these tags. A key of the cluster
- * port may look as if it had a tag, so only databases that the cluster had are counted.
- */
+/** How many databases the file's cluster had. Undefined if the file does not say. */
+export function recordedDatabases(catalog: RecordedCatalog | undefined): number | undefined {
+  return catalog?.config?.databases ?? catalog?.spread?.databases
+}
+
+/** Whose keys a file has. */
+export function ownersIn(catalog: RecordedCatalog | undefined, databases = recordedDatabases(catalog)): KeyOwners {
+  const {databaseTags, spread, tagUsers} = catalog ?? {}
+  return {databaseTags, spread, tagUsers, databases: databases ?? DATABASES_DEFAULT}
+}
+
+/** The number of databases that clients must be able to select to reach the keys with these tags. */
 export function databasesInUse(catalog: RecordedCatalog | undefined, tags: Iterable<number>): number {
-  const databases = catalog?.spread?.databases ?? catalog?.config?.databases ?? DATABASES_DEFAULT
-  const indexes = [...tags, ...(catalog?.spread ? [catalog.spread.tag] : [])].map((tag) =>
-    databaseOfTag(catalog ?? {}, tag),
-  )
-  return 1 + Math.max(-1, ...indexes.filter((index) => index < databases))
+  const owners = ownersIn(catalog)
+  const used = [
+    ...[...tags].filter((tag) => ownerOfKeys(owners, tag) === tag),
+    ...(owners.spread ? [owners.spread.tag] : []),
+  ]
+  return 1 + Math.max(-1, ...used.map((tag) => databaseOfTag(owners, tag)))
 }
 
 export function encodeCatalog(catalog: RecordedCatalog): Buffer {
-  const {libraries, scripts, databaseTags = [], spread, users, indexes, needsPassword, version, config} = catalog
+  const {
+    libraries,
+    scripts,
+    databaseTags = [],
+    spread,
+    users,
+    indexes,
+    tagUsers,
+    needsPassword,
+    version,
+    config,
+  } = catalog
   const tags = databaseTags.length > 0 && {databaseTags}
   return Buffer.from(
-    JSON.stringify({libraries, scripts, ...tags, spread, users, indexes, needsPassword, version, config}),
+    JSON.stringify({libraries, scripts, ...tags, spread, users, indexes, tagUsers, needsPassword, version, config}),
   )
 }
 

@@ -1,4 +1,5 @@
 /** The findings from reading Redis' data, and the error for data that kv cannot hold. */
+import {NO_TAG_USERS, withTagUsers, type TagUsers} from '../base/key-owner.ts'
 import {KvError} from '../errors.ts'
 import {quoteBytes} from '../resp/quote.ts'
 
@@ -35,6 +36,12 @@ export class Findings {
   readonly unsupported = new Map<string, Unsupported>()
   /** Sentences about what was changed or left out. */
   readonly notes = new Set<string>()
+  /** The tags with which the stored names begin: those of databases, or with `--cluster-keys` those of clients. */
+  readonly tags = {databases: new Set<number>(), cluster: new Set<number>()}
+
+  get tagUsers(): TagUsers {
+    return withTagUsers(NO_TAG_USERS, {databases: [...this.tags.databases], cluster: [...this.tags.cluster]})
+  }
 
   noteUnsupported(what: string, key: {readonly name: Buffer; readonly db: number} | null): void {
     const kind = this.unsupported.has(what) || this.unsupported.size < KINDS_MAX ? what : 'others'

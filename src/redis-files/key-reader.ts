@@ -3,7 +3,7 @@
  * expired or empty are left out.
  */
 import {keyBucket} from '../base/crc16.ts'
-import {tagBucket, tagPrefix} from '../base/database-tag.ts'
+import {NO_TAG, tagBucket, tagOf, tagPrefix} from '../base/database-tag.ts'
 import {isReceiptKey} from '../base/receipt-key.ts'
 import {SPREAD_TAG, ownerOf, tagOfDatabase, type DatabaseLayout} from '../base/spread.ts'
 import {DATABASES_MAX, KEY_BYTES_MAX} from '../constants.ts'
@@ -126,6 +126,8 @@ export class KeyReader extends ChangeSink implements FileSink {
     for (let i = 0, at = prefix.length; i < len; i++) key[at++] = buf[off + i]!
     this.#change.setKey(key, 0, length)
     this.#change.bucket = place.bucket < 0 ? keyBucket(key, 0, length) : place.bucket
+    const tag = place.bucket < 0 && !this.#options.isOfCluster ? NO_TAG : tagOf(key, 0, length)
+    if (tag !== NO_TAG) this.findings.tags[this.#options.isOfCluster ? 'cluster' : 'databases'].add(tag)
     this.#place = place
     this.#type = head.type
     this.#expireAt = head.expireAt

@@ -30,6 +30,9 @@ export const EVENT_KINDS = {
 
 export type EventKind = keyof typeof EVENT_KINDS
 
+/** The cause of the event `flush` for FT.DROPINDEX with DD. */
+export const DROP_CAUSE = 'drop-index'
+
 /** The kinds that a client may add, with CLUSTER REPORT. Only nodes report the others. */
 export const CLIENT_EVENT_KINDS = ['backup'] as const satisfies readonly EventKind[]
 
@@ -51,7 +54,12 @@ export interface EventFacts {
   readonly position?: string
   /** Shared by the events of one FLUSHALL. Without a position, this id names the marks of record/flush-mark.ts. */
   readonly flushId?: string
-  /** Whether a data-log node was running at a flush. */
+  /** For FLUSHDB on the cluster port: the tags of the databases that it has left. */
+  readonly keptTags?: readonly number[]
+  /** For the drop of an index with its documents: the tag of their database (`ownerOfIndex`), and their number. */
+  readonly tag?: number
+  readonly keyCount?: number
+  /** Whether a data log had the keys of a flush, so that it can be undone. */
   readonly isLogged?: boolean
   /** How long the condition had lasted at the event's time. */
   readonly durationMs?: number

@@ -12,6 +12,7 @@ import {formatBytes, formatCount} from '../../tools/text/units.ts'
 import {redisProblems} from './redis-check.ts'
 import {startCommand} from './start-command.ts'
 import {indexProblems} from './index-check.ts'
+import {logProblems} from './log-check.ts'
 import {writeProblems} from './write-check.ts'
 import {zoneProblems} from './zone-check.ts'
 import {migrationProblems} from './migration-check.ts'
@@ -192,7 +193,7 @@ export function disagreements(state: ClusterState, witnesses: readonly Witness[]
   )
   if (isAlone(state)) return [...refusals, ...files]
   const own = witnesses.flatMap((witness) => ownProblems(state, witness))
-  return [...refusals, ...own, ...clockProblems(witnesses), ...files]
+  return [...refusals, ...own, ...logProblems(state, witnesses), ...clockProblems(witnesses), ...files]
 }
 
 function usersFileProblem(member: MemberState, {hasUserDirectives}: ClusterState): Problem {

@@ -6,7 +6,7 @@ import type {Problem} from './problem.ts'
 
 const OF_NO_MAJORITY = [
   ...['down', 'under-replicated', 'node-down', 'node-away', 'node-returning', 'no-link', 'no-answer', 'no-lease'],
-  ...['not-admitted', 'log-not-in-step', 'too-few-nodes', 'other-leader'],
+  ...['not-admitted', 'log-not-in-step', 'log-incomplete', 'too-few-nodes', 'other-leader'],
 ]
 const OF_MISSING_NODE = ['under-replicated', 'too-few-nodes']
 /** By the kind of a cause: the kinds that follow from it. The first that applies counts. */
@@ -18,6 +18,7 @@ const EFFECTS: Readonly<Record<string, readonly string[]>> = {
   'node-away': OF_MISSING_NODE,
   'node-down': ['too-few-nodes'],
   'no-answer': ['no-link'],
+  'log-incomplete': ['log-not-in-step'],
 }
 
 export function byCause(problems: readonly Problem[]): Problem[] {

@@ -23,7 +23,7 @@ export function eventRow(event: HistoryEvent, style: ChalkInstance): string {
 
 function undoText({id, position, flushId, isLogged}: HistoryEvent): string {
   if ((position ?? flushId) === undefined) return ''
-  return ` [event ${id}] ${isLogged === false ? 'No data log was running, so only a backup has these keys.' : `To undo it: kv restore LOG-DIR --undo ${id}`}`
+  return ` [event ${id}] ${isLogged === false ? 'No data log had all of these keys, so restore them from a backup.' : `To undo it: kv restore LOG-DIR --undo ${id}`}`
 }
 
 /** The kinds of `failover,node-down`. Errors: E_USAGE. */

@@ -63,14 +63,14 @@ export function undoPlanLines({events, databases, keys, expired, memoryBytes, re
     ),
     ...remarks,
     keys === 0
-      ? 'No key is left to bring back: all have expired, or were written since the flush.'
-      : `This brings ${counted(keys, 'key')} (${formatBytes(memoryBytes)}) back${where}. Keys that were written since the flush stay as they are. A DEL that found no key does not count as a write.`,
+      ? 'No key is left to bring back: all have expired, or were written or deleted since.'
+      : `This brings ${counted(keys, 'key')} (${formatBytes(memoryBytes)}) back${where}. Keys that were written or deleted since stay as they are.`,
     ...(expired > 0 ? [`${counted(expired, 'key')} would have expired by now.`] : []),
   ]
 }
 
 export function undoLine({keys, kept}: UndoResult, isDryRun: boolean): string {
-  const meanwhile = kept > 0 ? ` ${formatCount(kept)} more had a newer value, which stays.` : ''
+  const meanwhile = kept > 0 ? ` ${formatCount(kept)} more were written or deleted meanwhile, and stay so.` : ''
   return `${isDryRun ? 'Would bring' : 'Brought'} back ${counted(keys - kept, 'key')}.${meanwhile}`
 }
 

@@ -39,6 +39,7 @@ export interface MoveListener {
 
 export interface ClusterEngine {
   readonly effects: Effects
+  readonly databases: {readonly count: number}
   readonly eviction: Eviction
   readonly parking: ParkedWork
   readonly pause: {forDisk(isFull: boolean): void}

@@ -26,6 +26,7 @@ import {DATABASE_COMMANDS} from './database/database-commands.ts'
 import {BACKUP_COMMANDS} from './internal/backup-command.ts'
 import {BATCH_COMMAND} from './internal/batch-command.ts'
 import {RESTORE_COMMANDS} from './internal/restore/restore-commands.ts'
+import {UNDO_COMMANDS} from './internal/restore/undo-commands.ts'
 import {FOLLOW_COMMANDS} from './internal/follow/follow-commands.ts'
 import {JSON_COMMANDS} from './json/json-commands.ts'
 import {BLOOM_COMMANDS} from './bloom/bloom-commands.ts'
@@ -63,5 +64,6 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...BACKUP_COMMANDS,
   ...FOLLOW_COMMANDS,
   ...RESTORE_COMMANDS,
+  ...UNDO_COMMANDS,
   BATCH_COMMAND,
 ]

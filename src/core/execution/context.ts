@@ -6,6 +6,7 @@
  */
 import type {Following} from './database/following.ts'
 import type {Database, Databases} from './database/databases.ts'
+import type {TagUsage} from './database/tag-usage.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX, VALUE_BYTES_MAX} from '../../constants.ts'
 import {expireAt} from '../storage/keyspace/node.ts'
@@ -14,6 +15,7 @@ import {EVENT_MISS} from '../storage/changes/events.ts'
 import type {Effects} from '../storage/changes/effects.ts'
 import type {Keyspace} from '../storage/keyspace/keyspace.ts'
 import type {Types} from '../storage/types/registry.ts'
+import {OP_DELETE} from '../../record/op.ts'
 import type {Change} from '../../record/codec.ts'
 import type {Attempt, Session} from './session/session.ts'
 import type {CommandTable} from './command/command-table.ts'
@@ -74,6 +76,7 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   readonly firstStepBudget: number
   readonly scripting: Scripting<Context>
   readonly databases: Databases
+  readonly tagUsage: TagUsage
   readonly databaseSizes: DatabaseSizes
   readonly restrictions: Restrictions
   readonly following: Following
@@ -250,6 +253,12 @@ export class Context {
     change.node = node
     change.setKey(request.buf, request.off[i]!, request.len[i]!)
     return change
+  }
+
+  /** Call this if the command would have deleted the key in argument `i`, which the last lookup did not find. */
+  missedDeletion(i: number): void {
+    if (this.engine.undos.recordsMisses(this.bucket) && this.request.len[i]! <= KEY_BYTES_MAX)
+      this.effects.recordOfKey(this.changeOf(i, 0, OP_DELETE))
   }
 
   /**

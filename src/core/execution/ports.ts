@@ -29,6 +29,7 @@ import type {PeerCalls} from '../cluster/peer/calls.ts'
 import type {Tracking} from './tracking/tracking.ts'
 import type {SentinelWatch} from './sentinel/watch.ts'
 import type {Backups} from './backup/backups.ts'
+import type {Undos} from './undo/undos.ts'
 import type {PeerRelay} from './pubsub/relay.ts'
 import type {Search} from './search/search.ts'
 
@@ -55,6 +56,7 @@ export interface ClusterPort {
   readonly waits: Waits
   readonly calls: PeerCalls
   readonly backups: Backups
+  readonly undos: Undos
   readonly search: Search
   readonly events: Events
   readonly faults: Faults

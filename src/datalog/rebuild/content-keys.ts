@@ -7,12 +7,13 @@ import {REBUILD_PARTITIONS} from '../../constants.ts'
 import {databasesIn} from '../../core/storage/keyspace/key-names.ts'
 import {KeyTally} from '../../core/storage/keyspace/key-tally.ts'
 import {KvError} from '../../errors.ts'
+import {ownersIn} from '../../record/catalog.ts'
 import type {KeyQuery, KeyReport} from '../../base/monitoring/key-report.ts'
 import type {Rebuilt} from './rebuild.ts'
 
 /** A report for each partition. Errors: E_TEMP_FILE, E_INTERRUPTED. */
 export async function* keyReports(rebuilt: Rebuilt, query: KeyQuery, signal: AbortSignal): AsyncGenerator<KeyReport> {
-  const databaseOf = databasesIn(rebuilt.catalog ?? {})
+  const databaseOf = databasesIn(ownersIn(rebuilt.catalog))
   for (let partition = 0; partition < REBUILD_PARTITIONS; partition++) {
     await nextTurn()
     if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')

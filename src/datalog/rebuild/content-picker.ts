@@ -1,10 +1,7 @@
 /** The second pass over a log. It picks the records that make up the content, and adds them to the partition files. */
 import {BUCKET_COUNT} from '../../constants.ts'
-import {RecordCursor} from '../../record/codec.ts'
 import {LOG_SNAPSHOT, LOG_RECORDS} from '../../record/log-entry.ts'
 import {reaches} from '../../record/log-position.ts'
-import {OP_CLEAR, OP_RECEIPT} from '../../record/op.ts'
-import {deletionOf} from '../../record/rewrite.ts'
 import {GroupReader, type Group} from '../groups.ts'
 import {NEVER, type LogOutline} from './outline.ts'
 import type {LoggedEntry} from '../types.ts'
@@ -16,8 +13,6 @@ export interface Picking {
   readonly buckets?: ReadonlySet<number> | undefined
   /** Unix ms. */
   readonly until?: number | undefined
-  /** Leaves out each key that was written or deleted after the group at which its bucket ends. */
-  readonly dropsChanged?: boolean
 }
 
 export class ContentPicker {
@@ -27,7 +22,6 @@ export class ContentPicker {
   readonly #picking: Picking
   readonly #cuts: Cuts | undefined
   readonly #reader = new GroupReader()
-  readonly #cursor = new RecordCursor()
   /** The bucket's content has reached `until` or its cut. */
   readonly #isCut = new Uint8Array(BUCKET_COUNT)
   #entry: number
@@ -41,26 +35,13 @@ export class ContentPicker {
   }
 
   take(entry: LoggedEntry): void {
-    const dropsChanged = this.#picking.dropsChanged === true && entry.kind === LOG_RECORDS
     if (entry.kind === LOG_RECORDS || entry.kind === LOG_SNAPSHOT) {
       this.#reader.each(entry, (group) => {
-        if (dropsChanged) this.#dropChanged(group)
         if (this.#cuts) this.#applyCuts(group, this.#cuts)
         this.#takeGroup(group)
       })
     }
     this.#entry++
-  }
-
-  #dropChanged({count, bucket, buf, off, end}: Group): void {
-    const cursor = this.#cursor
-    for (let i = 0; i < count; i++) {
-      if (this.#isCut[bucket[i]!] === 0) continue
-      cursor.open(buf, off[i]!, end[i]!)
-      if (!cursor.next() || cursor.op === OP_CLEAR || cursor.op === OP_RECEIPT) continue
-      const deletion = deletionOf(cursor)
-      this.#files.add(cursor.bucket, deletion, 0, deletion.length)
-    }
   }
 
   #applyCuts({count, bucket, epoch, seq}: Group, cuts: Cuts): void {

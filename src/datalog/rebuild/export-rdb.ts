@@ -2,14 +2,16 @@
  * Writes rebuilt content as an RDB file. RDB puts each count before the items and has no deletes, so the keys come from
  * a store that does not change, one partition of the buckets at a time.
  *
- * A key with a database's tag goes into that database. Any other key goes into the spread database, or else into
- * database 0 under its own name, where it could collide with a key of that database. So the partition of database 0
- * comes first, and stays in memory.
+ * A key of a database (base/key-owner.ts) goes into that database. Any other key goes into the spread database, or else
+ * into database 0 under its own name, where it could collide with a key of that database. So the partition of database
+ * 0 comes first, and stays in memory.
  */
 import {lstat} from 'node:fs/promises'
 import {keyBucket} from '../../base/crc16.ts'
-import {NO_TAG, tagBucket, tagPrefix} from '../../base/database-tag.ts'
-import {databaseOfTag, hiddenBytes, ownerOf, type DatabaseLayout} from '../../base/spread.ts'
+import {NO_TAG, tagBucket, tagOf, tagPrefix} from '../../base/database-tag.ts'
+import {ownerOfKeys, type KeyOwners} from '../../base/key-owner.ts'
+import {databaseOfTag, hiddenBytes} from '../../base/spread.ts'
+import {ownersIn, recordedDatabases} from '../../record/catalog.ts'
 import {requireSettled} from './unfinished-spread.ts'
 import {KV_VERSION, REBUILD_PARTITIONS, REDIS_COMPAT_VERSION} from '../../constants.ts'
 import {ValueWriter} from '../../core/storage/types/rdb/value-writer.ts'
@@ -35,6 +37,8 @@ export interface ExportOptions {
   readonly fieldExpiry?: rdb.Dialect | 'drop' | undefined
   /** All keys keep their stored names, in database 0. */
   readonly isOfCluster: boolean
+  /** How many databases the cluster had, in place of what the content says. */
+  readonly databases?: number | undefined
   /** Export only the keys of these buckets. */
   readonly buckets?: ReadonlySet<number> | undefined
   /** Keys and fields that have expired by this time are left out. Unix ms. */
@@ -120,7 +124,9 @@ class Export {
   readonly #out = new RdbOutput()
   readonly #crc = new Crc64()
   readonly #dialect: rdb.Dialect | null
-  readonly #layout: DatabaseLayout
+  readonly #layout: KeyOwners
+  /** The owner of the keys that begin with each tag. */
+  readonly #owners = new Map<number, number>()
   /** Holds the partition with database 0. */
   readonly #first = new BucketStore()
   readonly #result: Exported
@@ -132,7 +138,7 @@ class Export {
     this.#options = options
     this.#file = file
     this.#dialect = fieldExpiry === undefined || fieldExpiry === 'drop' ? null : fieldExpiry
-    this.#layout = content.catalog ?? {}
+    this.#layout = ownersIn(content.catalog, options.databases)
     if (!options.isOfCluster) requireSettled(this.#layout)
     const format = rdb.magicOf(this.#dialect === null ? rdb.VERSION_PORTABLE : rdb.versionOfDialect(this.#dialect))
     const libraries = content.catalog?.libraries.length ?? 0
@@ -185,7 +191,7 @@ class Export {
 
   #beginKey({key, expireAt}: RebuiltKey, writer: ValueWriter): void {
     const [out, result] = [this.#out, this.#result]
-    const tag = this.#options.isOfCluster ? NO_TAG : ownerOf(this.#layout.spread, key)
+    const tag = this.#options.isOfCluster ? NO_TAG : this.#ownerOf(key)
     const db = tag === NO_TAG ? 0 : databaseOfTag(this.#layout, tag)
     const name = key.subarray(hiddenBytes(tag, key))
     if (tag === NO_TAG && !this.#options.isOfCluster) this.#noteUntagged(name)
@@ -205,6 +211,20 @@ class Export {
     result.databases[db] = (result.databases[db] ?? 0) + 1
   }
 
+  /** Errors: E_UNSUPPORTED if the content does not tell whose key this is. */
+  #ownerOf(key: Buffer): number {
+    return this.#owners.getOrInsertComputed(tagOf(key, 0, key.length), (tag) => {
+      const owner = ownerOfKeys(this.#layout, tag)
+      const isGuessed = (this.#options.databases ?? recordedDatabases(this.#content.catalog)) === undefined
+      if (!isGuessed || owner === ownerOfKeys({...this.#layout, databases: Infinity}, tag)) return owner
+      throw new KvError(
+        'E_UNSUPPORTED',
+        `The file does not say how many databases its cluster had, so ${keyInWords(key, 0)} may be a key of database ${databaseOfTag(this.#layout, tag)} or of the cluster port.`,
+        'Add --databases with the number that its nodes had: 16 by default, or 0 if they had no standalone port.',
+      )
+    })
+  }
+
   #noteUntagged(name: Buffer): void {
     const {keyspace} = this.#first.effects
     const twin = Buffer.concat([Buffer.from(tagPrefix(this.#layout.databaseTags?.[0] ?? 0)), name])
@@ -216,7 +236,7 @@ class Export {
       twin.length,
     )
     this.#result.untagged++
-    if (node === 0 || keyspace.isExpired(node, this.#options.now)) return
+    if (node === 0 || keyspace.isExpired(node, this.#options.now) || this.#ownerOf(twin) === NO_TAG) return
     throw new KvError(
       'E_UNSUPPORTED',
       `Database 0 and the cluster port both have a key ${keyInWords(name, 0)}, and an RDB can hold only one.`,

@@ -14,11 +14,12 @@ import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {BucketStore} from './bucket-store.ts'
 import {ContentPicker, type Picking} from './content-picker.ts'
-import {findCuts, type CutChoice, type Cuts} from './cuts.ts'
+import {findCuts, type CutChoice} from './cuts.ts'
 import {removedMeanwhile} from '../log-errors.ts'
 import {LogPasses, type Watching} from './log-passes.ts'
 import {BUCKET_UNFINISHED, BUCKET_UNKNOWN, isAfter, NEVER, outlineLog} from './outline.ts'
 import {bucketsOf, PartitionFiles} from './partition-files.ts'
+import {UndoPicker, type Aftermath, type UndoPicking} from './undo-picker.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {LogOutline} from './outline.ts'
 import type {LogDamage, LogPlace, LogReader, ReadOptions} from '../types.ts'
@@ -30,6 +31,8 @@ const REBUILD_ATTEMPTS = 5
 export interface RebuildOptions extends Picking, Watching {
   /** Only the buckets of these records are rebuilt, each up to the group that has its record. */
   readonly before?: CutChoice | undefined
+  /** With `before`: only the keys that an undo brings back. */
+  readonly undo?: UndoPicking | undefined
   /** The last entry that counts, as an earlier rebuild named it; default: the last one there is. */
   readonly end?: LogPlace | undefined
   /** If set, damage and gaps are skipped, and each damage is reported here. */
@@ -52,6 +55,8 @@ export interface RebuildSummary {
   readonly gaps: readonly number[]
   /** The number of damaged places that were skipped (with `onDamage` only). */
   readonly damages: number
+  /** Only for an undo. */
+  readonly aftermath?: Aftermath
   /** The number of records that were read, and how many of them make up the content. */
   readonly records: number
   readonly applied: number
@@ -151,23 +156,26 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
   for (const bucket of options.without ?? []) outline.forget(bucket)
   const files = await PartitionFiles.create(options.tempFolder)
   try {
-    const applied = await spreadRecords(passes, outline, files, {...options, buckets, cuts})
-    return new Rebuilt({...summaryOf(outline, applied, buckets), damages}, outline, files, outline)
+    const undo = cuts && options.undo && new UndoPicker(outline, files, cuts, before, options.undo)
+    const picker = undo ?? new ContentPicker(outline, files, {until, buckets}, cuts)
+    await spreadRecords(passes, outline, files, picker, options)
+    const summary = {...summaryOf(outline, picker.applied, buckets), damages, ...(undo && {aftermath: undo})}
+    return new Rebuilt(summary, outline, files, outline)
   } catch (error) {
     await files.close()
     throw error
   }
 }
 
-/** Reads the log again, from where its content begins; returns how many records were taken. */
+/** Reads the log again, from where its content begins. */
 async function spreadRecords(
   passes: LogPasses,
   outline: LogOutline,
   files: PartitionFiles,
-  options: RebuildOptions & {readonly cuts: Cuts | undefined},
-): Promise<number> {
+  picker: ContentPicker | UndoPicker,
+  options: RebuildOptions,
+): Promise<void> {
   const from = outline.contentFrom
-  const picker = new ContentPicker(outline, files, options, options.cuts)
   if (from !== null) {
     const place = {segment: from.segment, offset: 0}
     // The first pass has already reported any damage.
@@ -176,13 +184,12 @@ async function spreadRecords(
     for await (const entry of passes.next(again)) {
       if (!hasBegun && entry.segment !== from.segment) throw removedMeanwhile('old segments were')
       hasBegun = true
-      if (isAfter(entry, outline.end!) && !options.dropsChanged) break
+      if (isAfter(entry, outline.end!) && !options.undo) break
       picker.take(entry)
       if (files.isFull) await files.flush()
     }
   }
   await files.seal()
-  return picker.applied
 }
 
 export function summaryOf(

@@ -37,6 +37,7 @@ export function redisFile(path: string, {isOfCluster = false, skipsUnsupported, 
       return {name: /^#!.*?\bname=(\w+)/i.exec(source)?.[1] ?? '', source, functions: []}
     })
     const time = Number(findings.aux.get('ctime')) * 1000
-    return {time: time > 0 && time < now ? time : now, listsBuckets: false, catalog: {libraries, scripts: []}}
+    const catalog = {libraries, scripts: [], tagUsers: findings.tagUsers}
+    return {time: time > 0 && time < now ? time : now, listsBuckets: false, catalog}
   }
 }

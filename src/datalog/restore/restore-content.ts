@@ -6,7 +6,7 @@
  * is sent, so the history in a log never takes memory on the target.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
-import {tagBucket} from '../../base/database-tag.ts'
+import {tagBucket, tagOf} from '../../base/database-tag.ts'
 import {SPREAD_TAG, bucketsOfTag} from '../../base/spread.ts'
 import {isReceipt} from '../../record/receipt.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
@@ -39,6 +39,8 @@ export interface Selection {
   readonly catalog: RecordedCatalog | undefined
   /** Null: all keys, under their names. */
   readonly tags: Renaming | null
+  /** With `tags` null: the keys of the databases with these tags are left out. */
+  readonly without?: readonly number[] | undefined
   /** Unix ms. */
   readonly expiredAt: number
   readonly signal: AbortSignal
@@ -52,7 +54,7 @@ export interface Measures {
   /** The indexes' part of all those bytes. */
   readonly indexBytes: number
   readonly digests: readonly string[]
-  /** The tags of the databases that have keys. */
+  /** The tags with which keys begin. */
   readonly tags: ReadonlySet<number>
   readonly expired: number
   /** The types of the keys, as TYPE names them. */
@@ -99,7 +101,7 @@ export class RestoreContent {
         keys[bucket] = keyspace.bucketCount(bucket)
         bytes[bucket] = Math.ceil(scale * estimates[i]!)
       }
-      keyspace.tags.keys.forEach((count, tag) => void (count > 0 && tags.add(tag)))
+      for (const tag of keyspace.tags.filled) tags.add(tag)
       onProgress((buckets.at(-1)! + 1) / BUCKET_COUNT)
     }
     return {keys, bytes, indexBytes, digests, tags, expired, types}
@@ -156,12 +158,13 @@ export class RestoreContent {
 
   /** Brings one group of buckets into the store. */
   async #load(buckets: readonly number[]): Promise<{readonly bytes: number; readonly expired: number}> {
-    const {tags} = this.#selection
+    const {tags, without} = this.#selection
     const store = this.#store
     const {memory} = store.effects.keyspace
     store.clear()
     const emptyBytes = memory.usedBytes
-    if (tags === null) await this.#read(buckets, (record) => store.apply(record))
+    const isWanted = ({buf, keyOff, keyLen}: RecordCursor): boolean => !without?.includes(tagOf(buf, keyOff, keyLen))
+    if (tags === null) await this.#read(buckets, (record) => void (isWanted(record) && store.apply(record)))
     else if (tags.from !== SPREAD_TAG) await this.#read([tagBucket(tags.from)], renaming(store, tags))
     else if (tags.to === SPREAD_TAG) await this.#read(buckets, renaming(store, tags))
     else await this.#gather(renaming(store, tags))

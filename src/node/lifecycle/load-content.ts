@@ -22,7 +22,8 @@ import {requireDatabases, withOwnConfig} from './loaded-config.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Content} from '../../datalog/rebuild/open-content.ts'
 import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
-import type {RecordedCatalog} from '../../record/catalog.ts'
+import {tagUsersOf} from '../../base/key-owner.ts'
+import {ownersIn, type RecordedCatalog} from '../../record/catalog.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
 
@@ -69,6 +70,7 @@ export async function loadContent(
       if (isFounder) {
         requireFit(engine, path, `Raise the limit, or start an empty cluster with enough nodes for kv restore ${path}`)
         requireDatabases(engine, catalog, path)
+        engine.tagUsage.add(tagUsersOf(ownersIn(catalog), engine.keyspace.tags.filled))
       }
       const asOf = new Date(Math.max(...all.map(({summary}) => summary.lastTime))).toISOString()
       log.info({path, keys: engine.keyspace.keyCount, expired, asOf}, 'content loaded')

@@ -26,6 +26,7 @@ export async function loadRedisFiles(engine: Engine, options: NodeOptions, log: 
     const data = await RedisData.open(path)
     const findings = await read(engine, data, options, sink, log).finally(() => data.close())
     sink.trim()
+    engine.tagUsage.add(findings.tagUsers)
     for (const source of findings.libraries) addLibrary(engine, libraries, source, findings)
     for (const source of findings.scripts) scripts.add(source.toString('latin1'))
     if (!options.skipsUnsupported) findings.refuseUnsupported(data.name)

@@ -54,11 +54,10 @@ export function requireDatabases(
   path: string,
 ): void {
   if (catalog?.config?.databases === undefined) return
-  const tags = [...keyspace.tags.keys.keys()].filter((tag) => keyspace.tags.keys[tag]! > 0)
-  const count = databasesInUse(catalog, tags)
+  const count = databasesInUse(catalog, keyspace.tags.filled)
   if (count <= databases.count) return
   const text = `${path} has keys in database ${count - 1}, and this node has only ${databases.count} databases.`
-  throw new KvError('E_USAGE', text, `Start every node with --databases ${catalog.config.databases}.`)
+  throw new KvError('E_USAGE', text, `Start every node with --databases ${Math.max(count, catalog.config.databases)}.`)
 }
 
 /** Returns the spread database that `--spread` requests for a new cluster, or undefined without that flag. */

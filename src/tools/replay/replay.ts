@@ -15,7 +15,7 @@ import {partitionsWith} from '../../datalog/rebuild/rebuild.ts'
 import {keysOf} from './database.ts'
 import {countKey, differenceOf, weightOf, writeKey} from './key.ts'
 import type {Written} from '../../core/storage/types/foreign.ts'
-import {refuseMisplacing} from './placement.ts'
+import {claimDatabases, refuseMisplacing} from './placement.ts'
 import {readProgress, removeProgress, statePath, writeProgress} from './resume-state.ts'
 import {ReplayWindow} from './window.ts'
 import type {BucketStore, RebuiltKey} from '../../datalog/rebuild/bucket-store.ts'
@@ -189,6 +189,7 @@ class Run {
       return this.#report
     }
     await this.#save()
+    if (this.#options.identity.db === undefined) await claimDatabases(this.#rebuilt, this.#target)
     const evicted = await this.#target.watchEvictions()
     try {
       await this.#walk(

@@ -7,6 +7,7 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
+import {tagPrefix} from '../../base/database-tag.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {Router} from '../../client/routing/router.ts'
@@ -14,6 +15,7 @@ import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {watchEvictions} from './evictions.ts'
 import {backoffMs, isTemporary} from '../../client/routing/retry.ts'
+import type {TagUsers} from '../../base/key-owner.ts'
 import type {DatabaseLayout} from '../../base/spread.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 import type {Access} from '../../client/connection/access.ts'
@@ -97,6 +99,21 @@ export class ReplayTarget {
       }
       await this.#client.refresh().catch(() => undefined)
     }
+  }
+
+  /** Tells a kv cluster whose keys are about to be written (base/key-owner.ts). Errors: those of the connection. */
+  async claimTags(users: TagUsers): Promise<void> {
+    const claim = async (tag: number, user: string): Promise<void> => {
+      const key = Buffer.from(tagPrefix(tag))
+      // An older node keeps no such record, and a limited user writes as any cluster client does.
+      await this.call(['KVLOAD', key, 'USED-BY', user], key).catch((error: unknown) => {
+        if (!(error instanceof ReplyError && ['ERR', 'NOPERM'].includes(error.word))) throw error
+      })
+    }
+    await Promise.all([
+      ...users.databases.map((tag) => claim(tag, 'DATABASE')),
+      ...users.cluster.map((tag) => claim(tag, 'CLUSTER')),
+    ])
   }
 
   /**

@@ -2,7 +2,7 @@
 import {parsePosition} from '../../record/log-position.ts'
 import {KvError} from '../../errors.ts'
 import {HistoryReader} from '../cluster/history.ts'
-import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
+import {DROP_CAUSE, type HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {CutChoice} from '../../datalog/rebuild/cuts.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
 
@@ -21,6 +21,12 @@ export async function flushEvent(
   const {clusterId} = await link.state()
   const event = requireFlush(await new HistoryReader(link).next(), id)
   const {database} = event
+  if (isDrop(event))
+    throw new KvError(
+      'E_USAGE',
+      `Event ${id} is not a flush: ${event.text}.`,
+      `Use --undo ${id}, or --db N --until with a time before the drop began.`,
+    )
   if (database === undefined)
     throw new KvError('E_USAGE', `Event ${id} is not the flush of one database: ${event.text}.`, `Use --undo ${id}.`)
   if (wanted !== undefined && wanted !== database)
@@ -33,6 +39,7 @@ export function eventsOfFlush(history: readonly HistoryEvent[], id: number): His
   const named = requireFlush(history, id)
   if (named.flushId === undefined) return [named]
   const parts = history.filter(({flushId}) => flushId === named.flushId)
+  if (isDrop(named)) return parts
   const ofMaster = parts.find(isOfMaster)
   if (!ofMaster) return parts
   const distance = ({time}: HistoryEvent): number => Math.abs(time - ofMaster.time)
@@ -42,11 +49,22 @@ export function eventsOfFlush(history: readonly HistoryEvent[], id: number): His
   return [...Map.groupBy([ofMaster, ...near], ({nodeId}) => nodeId).values()].map(([nearest]) => nearest!)
 }
 
-function isOfMaster({flushId, database}: HistoryEvent): boolean {
-  return flushId !== undefined && database === undefined
+/** True for FT.DROPINDEX with DD. */
+export function isDrop({cause}: HistoryEvent): boolean {
+  return cause === DROP_CAUSE
+}
+
+function isOfMaster(event: HistoryEvent): boolean {
+  return event.flushId !== undefined && event.database === undefined && !isDrop(event)
 }
 
 export function cutsOf(events: readonly HistoryEvent[]): CutChoice {
+  const drop = events.find(isDrop)
+  if (drop)
+    return {
+      positions: [],
+      drop: {flushId: drop.flushId!, keyCount: events.reduce((sum, {keyCount = 0}) => sum + keyCount, 0)},
+    }
   return {
     positions: events.flatMap(({position = ''}) => parsePosition(position) ?? []),
     flushes: events.flatMap(({flushId, bucketCount}) => (flushId && bucketCount ? {flushId, bucketCount} : [])),
@@ -62,7 +80,7 @@ function requireFlush(history: readonly HistoryEvent[], id: number): HistoryEven
     throw new KvError('E_USAGE', `Event ${id} is not a flush: ${event.text}.`, `${LIST} ${byTime}`)
   throw new KvError(
     'E_USAGE',
-    `Event ${id} happened before feature level 9, so the log does not mark that flush.`,
-    byTime,
+    `Event ${id} happened before feature level ${isDrop(event) ? 10 : 9}, so the log does not mark its deletions.`,
+    isDrop(event) ? 'Use --db N --until with a time before the drop began.' : byTime,
   )
 }

@@ -29,8 +29,8 @@ export interface SourceChoice {
   /** A log is read up to this time in Unix ms, or up to just before these records. */
   readonly until?: number | undefined
   readonly before?: CutChoice | undefined
-  /** With `before`: leaves out the keys that have changed since. */
-  readonly dropsChanged?: boolean
+  /** With `before`: only the keys that an undo brings back. */
+  readonly undo?: RebuildOptions['undo']
   /** The files must be of this cluster. */
   readonly clusterId?: string | undefined
   /** Buckets that the files lack start empty. */
@@ -112,11 +112,11 @@ async function readAll(contents: readonly Content[], choice: SourceChoice, all: 
 }
 
 function rebuild(content: Content, choice: SourceChoice, contents: readonly Content[]): Promise<Rebuilt> {
-  const {database, until, before, signal, acceptsLoss, dropsChanged = false} = choice
+  const {database, until, before, signal, acceptsLoss, undo} = choice
   const onProgress = (share: number): void =>
     choice.onProgress('scan', contents.indexOf(content) + share, contents.length)
   const options: RebuildOptions = {until, signal, onProgress}
-  if (before) return content.rebuild({...options, before: {...before, acceptsLoss}, dropsChanged})
+  if (before) return content.rebuild({...options, before: {...before, acceptsLoss}, undo})
   return contents.length === 1
     ? rebuildDatabase(content, database, options)
     : content.rebuild({...options, mayBeEmpty: true})

@@ -14,6 +14,7 @@ import {keyOfBucket} from '../../protocol/migration.ts'
 import {LEVEL_RESTORE, type Restore, type RestoreOutlook} from '../../protocol/restore.ts'
 import {isPassing, newId} from '../migrate/target.ts'
 import {requireLevel, spreadKeyCount} from '../cluster/target-room.ts'
+import type {UndoStep} from '../../protocol/undo.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
@@ -92,6 +93,11 @@ export class RestoreTarget {
   async compareIndexes(indexes: readonly StoredIndex[]): Promise<(string | undefined)[]> {
     const reply = indexes.length > 0 ? await this.#call(['KVINDEXES', 'CHECK', JSON.stringify(indexes)]) : []
     return (reply as Reply[]).map(replyText)
+  }
+
+  /** Adds a step of the undo of this event to the cluster's history. */
+  async reportUndo(event: number, step: UndoStep, keys: number): Promise<void> {
+    await this.#call(['KVUNDO', 'REPORT', String(event), step, String(keys)])
   }
 
   /** By bucket. */

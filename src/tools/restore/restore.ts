@@ -22,6 +22,8 @@ import {shortRanges} from '../text/ranges.ts'
 import {counted} from '../text/units.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {requireDatabases, syncLogs, requireLevel} from '../cluster/target-room.ts'
+import {tagUsersOf} from '../../base/key-owner.ts'
+import {ownersIn} from '../../record/catalog.ts'
 import {catalogOf, checkCatalog, databaseRemarks} from './restore-catalog.ts'
 import {evictsAtLimit, lackOfRoom, placeLargeBuckets, tooSmall, untilAtRest} from './restore-room.ts'
 import {withRestoreSource, type RestoreSource, type SourceChoice} from './restore-source.ts'
@@ -169,7 +171,7 @@ class Run {
     try {
       await this.#write(measures, await this.#fence(measures))
       await this.#verify(measures)
-      return {...result, outlook: await this.#finish()}
+      return {...result, outlook: await this.#finish(measures)}
     } catch (error) {
       throw error instanceof KvError && target.restore ? unfinished(error) : error
     }
@@ -276,7 +278,7 @@ class Run {
     throw new KvError('E_RESTORE', message, hint)
   }
 
-  async #finish(): Promise<RestoreOutlook | null> {
+  async #finish({tags}: Measures): Promise<RestoreOutlook | null> {
     const target = this.#target
     if (this.#restore.into) {
       await target.addIndexes(this.#content.indexes)
@@ -284,7 +286,8 @@ class Run {
     }
     // The target's users may have changed meanwhile.
     const outlook = await checkCatalog(target, this.#source, this.#options.allowsOpen)
-    await target.end('FINISH', catalogOf(this.#source))
+    const catalog = catalogOf(this.#source)
+    await target.end('FINISH', {...catalog, tagUsers: tagUsersOf(ownersIn(catalog), tags)})
     return outlook
   }
 }

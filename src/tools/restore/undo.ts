@@ -1,36 +1,46 @@
 /**
- * `kv restore --undo`: brings back the keys that a flush has deleted, while their databases serve.
+ * `kv restore --undo`: brings back the keys that a flush or the drop of an index has deleted, while their databases
+ * serve.
  *
- * There is no fence. A key is left out if the log has a later change of it, and a master keeps a key that exists. Each
- * key appears atomically. The undo's own writes are later changes too, so a second run writes only what the first has
- * not.
+ *   the masters begin to watch for deletions -> read the log, which must reach that moment -> write
+ *
+ * There is no fence. A key is left out if the log has a later change of it, if it exists, or if its master has seen it
+ * deleted. So no moment is uncovered. Each key appears atomically. If a bucket gets another master, that one has no
+ * watch, and all of this runs again. The undo's own writes are later changes too, so a further round or run writes only
+ * what is left. They are marked, so a further round also tells how many keys the earlier ones have really written.
  */
-import {setImmediate as nextTurn} from 'node:timers/promises'
-import {tagBucket} from '../../base/database-tag.ts'
+import {setImmediate as nextTurn, setTimeout as sleep} from 'node:timers/promises'
+import {formatBuckets} from '../../base/bucket-ranges.ts'
+import {LEVEL_10} from '../../base/feature-level.ts'
 import {printable} from '../../base/monitoring/printable.ts'
-import {SPREAD_TAG, databaseOfTag, isLive, ownerOfTag, tagOfDatabase} from '../../base/spread.ts'
+import {databaseOfTag} from '../../base/spread.ts'
+import {ReplyError} from '../../client/errors.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {RestoreContent} from '../../datalog/restore/restore-content.ts'
 import {KvError} from '../../errors.ts'
 import {restoreInWords} from '../../protocol/restore.ts'
-import {parsePosition} from '../../record/log-position.ts'
+import {UNWATCHED, type UndoStep} from '../../protocol/undo.ts'
 import {HistoryReader} from '../cluster/history.ts'
 import {syncLogs} from '../cluster/target-room.ts'
+import {newId} from '../migrate/target.ts'
+import {shortRanges} from '../text/ranges.ts'
 import {counted, formatCount} from '../text/units.ts'
 import {KeySender} from '../transfer/key-sender.ts'
 import {isLargeKey} from '../transfer/key-sizes.ts'
-import {cutsOf, eventsOfFlush} from './flush-event.ts'
+import {importMode, undoMode} from '../transfer/load-mode.ts'
+import {eventsOfFlush} from './flush-event.ts'
 import {lackOfRoom, tooSmall} from './restore-room.ts'
-import {withRestoreSource, type RestoreSource} from './restore-source.ts'
 import {RestoreTarget, type TargetOptions} from './restore-target.ts'
+import {bucketsOfEvents, gapText, withParts, type Part} from './undo-source.ts'
+import {UndoWatches} from './undo-watches.ts'
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {StoredIndex} from '../../base/search/stored-index.ts'
 import type {BucketStore} from '../../datalog/rebuild/bucket-store.ts'
-import {renamedIndexes, type Renaming} from '../../datalog/restore/renaming.ts'
 import {addressOf, type ClusterState} from '../cluster/cluster-state.ts'
 import type {RestoreOptions} from './restore.ts'
 
+const ROUND_PAUSE_MS = 200
 const TURN_KEYS = 2_000
 const DEFINITION_CHARS_MAX = 1_000
 const CURES = new Map([
@@ -56,14 +66,17 @@ export interface UndoPlan {
 }
 
 export interface UndoResult extends UndoPlan {
-  /** Keys of the plan that clients had written meanwhile. */
+  /** Keys of the plan that clients had written or deleted meanwhile. */
   readonly kept: number
 }
 
-/** The keys of one database, or with `tags` null all keys of the flushed buckets. */
-interface Part {
-  readonly source: RestoreSource
-  readonly tags: Renaming | null
+/** What is left to bring back at the beginning of a round. */
+interface Measured extends Pick<UndoPlan, 'keys' | 'expired' | 'memoryBytes'> {
+  /** By bucket. */
+  readonly bytes: Float64Array
+  readonly gaps: readonly string[]
+  /** The buckets of the undo in which the log has not reached the beginning of the watches. */
+  readonly behind: readonly number[]
 }
 
 /** Errors: E_NOT_FOUND, E_USAGE and E_TARGET before the first write; E_PARTIAL or E_INTERRUPTED after it. */
@@ -77,31 +90,197 @@ export function undoFlush(options: UndoOptions): Promise<UndoResult> {
     }
     const events = eventsOfFlush(await new HistoryReader(options.link).next(), options.event)
     if (!options.acceptsLoss) requireRunningLog(state)
-    return withParts(options, state, readings(events), async (parts) => {
-      const expiredAt = Date.now()
-      const indexes = parts.flatMap(({source, tags}) => renamedIndexes(source.catalog, tags))
-      const plan = {
-        events,
-        databases: parts.flatMap(({tags}) => (tags ? databaseOfTag(state, tags.to) : [])).sort((a, b) => a - b),
-        remarks: [...new Set(parts.flatMap(({source}) => source.remarks)), ...(await indexRemarks(indexes, target))],
-        ...(await measure(contentsOf(parts, expiredAt, options), options)),
-      }
-      await options.announce(plan)
-      if (!options.isDryRun)
-        for (const {source, tags} of parts) await target.addIndexes(renamedIndexes(source.catalog, tags))
-      const isWanted = !options.isDryRun && plan.keys > 0
-      return {
-        ...plan,
-        kept: isWanted ? await write(contentsOf(parts, expiredAt, options), target, plan.keys, options) : 0,
-      }
-    })
+    return new Undo(options, target, events).run()
   })
 }
 
-async function indexRemarks(indexes: readonly StoredIndex[], target: RestoreTarget): Promise<string[]> {
-  const states = await target.compareIndexes(indexes)
+class Undo {
+  readonly #options: UndoOptions
+  readonly #target: RestoreTarget
+  readonly #events: readonly HistoryEvent[]
+  /** The other parts of the same FLUSHALL, whose keys no data log had. */
+  readonly #unlogged: readonly HistoryEvent[]
+  /** Undefined below LEVEL_10, where masters do not watch. */
+  readonly #id: string | undefined
+  readonly #expiredAt = Date.now()
+  /** 1 for each bucket to which keys have been sent. */
+  readonly #sent = new Uint8Array(BUCKET_COUNT)
+  #plan: UndoPlan | null = null
+  #hasBegun = false
+  /** All keys have been sent, so a further round only counts. */
+  #isWritten = false
+  /** How many keys are known to be back. */
+  #back = 0
+
+  constructor(options: UndoOptions, target: RestoreTarget, events: readonly HistoryEvent[]) {
+    const isOffered = events.some(({id, isLogged}) => id === options.event && isLogged !== false)
+    this.#options = options
+    this.#target = target
+    this.#unlogged = events.filter(({isLogged}) => isOffered && isLogged === false)
+    this.#events = events.filter((event) => !this.#unlogged.includes(event))
+    this.#id = (target.state.level ?? 0) >= LEVEL_10 ? newId() : undefined
+  }
+
+  async run(): Promise<UndoResult> {
+    const {link, timeoutMs, isDryRun} = this.#options
+    try {
+      for (let endMs = Infinity, back = -1; ; await sleep(ROUND_PAUSE_MS)) {
+        const obstacle = await this.#round()
+        if (obstacle === null) break
+        if (this.#back > back) endMs = performance.now() + timeoutMs
+        else if (performance.now() > endMs) throw obstacle
+        back = this.#back
+      }
+      if (this.#hasBegun) await syncLogs(link, timeoutMs)
+    } catch (error) {
+      if (!this.#hasBegun) throw error
+      await this.#report('stopped', this.#back).catch(() => undefined)
+      throw error instanceof KvError ? unfinished(error, this.#back, this.#plan!.keys) : error
+    }
+    if (this.#hasBegun) await this.#report('finished', this.#back)
+    return {...this.#plan!, kept: isDryRun ? 0 : this.#plan!.keys - this.#back}
+  }
+
+  /** Returns null if the undo is complete, and otherwise why it needs another round. */
+  async #round(): Promise<KvError | null> {
+    const [options, {state}] = [this.#options, this.#target]
+    const watches = new UndoWatches()
+    try {
+      if (this.#id !== undefined) await watches.begin(options.link, this.#id, bucketsOfEvents(this.#events, state))
+      const choice = {...options, ownId: this.#hasBegun ? this.#id : undefined}
+      return await withParts(choice, state, this.#events, (parts) => this.#use(parts, watches))
+    } finally {
+      watches.close()
+    }
+  }
+
+  async #use(parts: readonly Part[], watches: UndoWatches): Promise<KvError | null> {
+    const {acceptsLoss, isDryRun} = this.#options
+    const left = await this.#measure(parts, watches)
+    if (left.gaps.length > 0 && !acceptsLoss) {
+      const hint =
+        'To bring these keys back all the same, add --accept-loss. To look at them first, restore them into a free database with --db N --until TIME --into M.'
+      throw this.#refusal(left.gaps.join(' '), hint)
+    }
+    if (left.behind.length > 0 && !acceptsLoss) {
+      const which = `${counted(left.behind.length, 'bucket')} (${shortRanges(formatBuckets(left.behind))})`
+      const hint =
+        'Name the folder of a running data log, not a copy, and see `kv cluster check`. To use the log as it is, add --accept-loss.'
+      return this.#refusal(`The data log lacks the newest changes of ${which}, which may be deletions.`, hint)
+    }
+    const isFirst = this.#plan === null
+    if (isFirst) await this.#begin(parts, left)
+    else if (left.behind.length === 0) this.#back = parts[0]!.aftermath.ownKeys
+    if (isDryRun || left.keys === 0 || this.#isWritten) return null
+    const sender = await this.#write(parts, left.keys)
+    if (sender instanceof KvError) return sender
+    this.#isWritten = true
+    // A request that was repeated finds its own keys, and counts them as kept. The log knows better.
+    const isExact = sender.kept === 0 || this.#id === undefined || acceptsLoss
+    return isExact ? null : new KvError('E_TARGET', 'The keys are not counted yet.')
+  }
+
+  #refusal(text: string, hint: string): KvError {
+    return new KvError('E_TARGET', this.#hasBegun ? text : `${text} Nothing was written.`, hint)
+  }
+
+  /** Errors: E_TARGET if the keys do not fit, E_REFUSED. */
+  async #begin(parts: readonly Part[], {keys, expired, memoryBytes, bytes, gaps}: Measured): Promise<void> {
+    const [options, target] = [this.#options, this.#target]
+    options.onProgress('place', 0, 1)
+    const lack = keys > 0 && (await lackOfRoom(options, bytes, {isFreeing: true}))
+    if (lack) {
+      const {code, message, hint} = tooSmall(lack, null)
+      throw new KvError(code, `${message} Nothing was written.`, hint)
+    }
+    const indexes = parts.flatMap((part) => part.indexes)
+    const states = await target.compareIndexes(indexes)
+    const remarks = [
+      ...this.#unlogged.map(({id, text}) => `No data log had the keys of event ${id}, so they stay deleted: ${text}.`),
+      ...parts.flatMap(({source}) => source.remarks),
+      ...gaps,
+      ...indexRemarks(indexes, states),
+    ]
+    const databases = parts
+      .flatMap(({tags}) => (tags ? databaseOfTag(target.state, tags.to) : []))
+      .sort((a, b) => a - b)
+    this.#plan = {events: this.#events, databases, remarks: [...new Set(remarks)], keys, expired, memoryBytes}
+    await options.announce(this.#plan)
+    if (options.isDryRun || (keys === 0 && !states.includes('none'))) return
+    await this.#report('started', keys)
+    this.#hasBegun = true
+    for (const part of parts) await target.addIndexes(part.indexes)
+  }
+
+  async #report(step: UndoStep, keys: number): Promise<void> {
+    if (this.#id !== undefined) await this.#target.reportUndo(this.#options.event, step, keys)
+  }
+
+  #contentOf({source, tags, without}: Part): RestoreContent {
+    return new RestoreContent({...source, tags, without, expiredAt: this.#expiredAt, signal: this.#options.signal})
+  }
+
+  async #measure(parts: readonly Part[], watches: UndoWatches): Promise<Measured> {
+    const bytes = new Float64Array(BUCKET_COUNT)
+    const [gaps, behind] = [[] as string[], new Set<number>()]
+    let [keys, expired] = [0, 0]
+    for (const part of parts) {
+      const measures = await this.#contentOf(part).measure((share) => this.#options.onProgress('read', share, 1))
+      measures.bytes.forEach((size, bucket) => (bytes[bucket]! += size))
+      keys = measures.keys.reduce((sum, count) => sum + count, keys)
+      expired += measures.expired
+      gaps.push(...[gapText(part, measures.keys) ?? []].flat())
+      // A further round counts the keys of the earlier ones, in any bucket.
+      const isWanted = (one: number): boolean => measures.keys[one]! > 0 || this.#sent[one] === 1
+      for (const bucket of watches.behind(part.aftermath, isWanted)) behind.add(bucket)
+    }
+    const memoryBytes = bytes.reduce((sum, size) => sum + size)
+    return {keys, expired, memoryBytes, bytes, gaps, behind: [...behind].sort((a, b) => a - b)}
+  }
+
+  /** Returns the error if a master has no watch. */
+  async #write(parts: readonly Part[], total: number): Promise<KeySender | KvError> {
+    const {onProgress, signal} = this.#options
+    const large = new Set<number>()
+    const sender = new KeySender(
+      this.#target.keys,
+      this.#id === undefined ? importMode(false) : undoMode(this.#id),
+      large,
+    )
+    let count = 0
+    const sendBucket = async (store: BucketStore, bucket: number): Promise<void> => {
+      for (const key of store.keys(bucket)) {
+        let changes = 0
+        count++
+        this.#sent[bucket] = 1
+        if (isLargeKey(key)) large.add(count)
+        store.describe(key, (change) => sender.write(change, changes++ === 0))
+        const pause = sender.sendIfFull() ?? (count % TURN_KEYS === 0 && nextTurn())
+        if (!pause) continue
+        await pause
+        onProgress('write', sender.done, total)
+        if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+      }
+    }
+    try {
+      for (const part of parts)
+        for await (const {store, buckets} of this.#contentOf(part).loaded())
+          for (const bucket of buckets) await sendBucket(store, bucket)
+      await sender.finish()
+      return sender
+    } catch (error) {
+      await sender.abandon()
+      if (error instanceof ReplyError && error.word === UNWATCHED) return error
+      throw error
+    } finally {
+      this.#back += sender.done - sender.kept
+    }
+  }
+}
+
+function indexRemarks(indexes: readonly StoredIndex[], states: readonly (string | undefined)[]): string[] {
   const shown = (text: string): string => printable(Buffer.from(text, 'latin1').toString(), DEFINITION_CHARS_MAX)
-  const remarks = indexes.flatMap(({name, args}, i) => {
+  return indexes.flatMap(({name, args}, i) => {
     if (states[i] === 'same') return []
     if (states[i] === 'none') return `This brings back the search index ${shown(name)}.`
     return (
@@ -109,7 +288,6 @@ async function indexRemarks(indexes: readonly StoredIndex[], target: RestoreTarg
       `Before the flush it was: ${shown(args.join(' '))}`
     )
   })
-  return [...new Set(remarks)]
 }
 
 /** Errors: E_TARGET. */
@@ -123,115 +301,8 @@ function requireRunningLog({members}: ClusterState): void {
   )
 }
 
-/** Creates the contents lazily, so that only one at a time has its keys in memory. */
-function* contentsOf(parts: readonly Part[], expiredAt: number, {signal}: UndoOptions): Generator<RestoreContent> {
-  for (const {source, tags} of parts) yield new RestoreContent({...source, tags, expiredAt, signal})
-}
-
-/** One pass over the log can cut each bucket only once, so events that may share a bucket get separate passes. */
-function readings(events: readonly HistoryEvent[]): HistoryEvent[][] {
-  const turnOf = (event: HistoryEvent, i: number): number =>
-    bucketOf(event) === undefined
-      ? -1
-      : events.slice(0, i).filter((other) => bucketOf(other) === bucketOf(event)).length
-  return [...Map.groupBy(events, turnOf).values()]
-}
-
-function bucketOf({position = ''}: HistoryEvent): number | undefined {
-  return parsePosition(position)?.bucket
-}
-
-function withParts<T>(
-  options: UndoOptions,
-  state: ClusterState,
-  [events, ...rest]: readonly HistoryEvent[][],
-  work: (parts: readonly Part[]) => Promise<T>,
-): Promise<T> {
-  if (!events) return work([])
-  return withRestoreSource(
-    {...options, clusterId: state.clusterId, before: cutsOf(events), dropsChanged: true},
-    (source) => {
-      const tags = new Set(events.map((event) => renamingOf(event, source, state)))
-      const parts = [...tags].map((one) => ({source, tags: one}))
-      return withParts(options, state, rest, (others) => work([...parts, ...others]))
-    },
-  )
-}
-
-/** Keys return under their stored names, so they follow their database through SWAPDB, unless it was spread since. */
-function renamingOf(event: HistoryEvent, {catalog}: RestoreSource, state: ClusterState): Renaming | null {
-  const bucket = bucketOf(event)
-  if (event.database === undefined) {
-    if (isLive(catalog?.spread) || !state.spread) return null
-    const hint = 'Restore each database with --before-event and the id of its own event.'
-    throw new KvError('E_TARGET', 'A database was spread after this flush of whole masters. Nothing was written.', hint)
-  }
-  const toSpread = state.spread
-  if (bucket === undefined) return {from: SPREAD_TAG, to: SPREAD_TAG, fromSpread: toSpread, toSpread}
-  // The log may have recorded a SWAPDB only after the flush that followed it.
-  const likely = [tagOfDatabase(catalog ?? {}, event.database), ...Array(SPREAD_TAG).keys()]
-  const from = likely.find((tag) => tagBucket(tag) === bucket)!
-  return {from, to: ownerOfTag(toSpread, from), toSpread}
-}
-
-/** Errors: E_TARGET if the keys do not fit. */
-async function measure(
-  contents: Iterable<RestoreContent>,
-  options: UndoOptions,
-): Promise<Pick<UndoPlan, 'keys' | 'expired' | 'memoryBytes'>> {
-  const bytes = new Float64Array(BUCKET_COUNT)
-  let [keys, expired] = [0, 0]
-  for (const content of contents) {
-    const measures = await content.measure((share) => options.onProgress('read', share, 1))
-    measures.bytes.forEach((size, bucket) => (bytes[bucket]! += size))
-    keys = measures.keys.reduce((sum, count) => sum + count, keys)
-    expired += measures.expired
-  }
-  options.onProgress('place', 0, 1)
-  const lack = keys > 0 && (await lackOfRoom(options, bytes, {isFreeing: true}))
-  if (!lack) return {keys, expired, memoryBytes: bytes.reduce((sum, size) => sum + size)}
-  const {code, message, hint} = tooSmall(lack, null)
-  throw new KvError(code, `${message} Nothing was written.`, hint)
-}
-
-/** Returns how many of the keys existed. */
-async function write(
-  contents: Iterable<RestoreContent>,
-  target: RestoreTarget,
-  total: number,
-  options: UndoOptions,
-): Promise<number> {
-  const large = new Set<number>()
-  const sender = new KeySender(target.keys, false, large)
-  let count = 0
-  const sendBucket = async (store: BucketStore, bucket: number): Promise<void> => {
-    for (const key of store.keys(bucket)) {
-      let changes = 0
-      count++
-      if (isLargeKey(key)) large.add(count)
-      store.describe(key, (change) => sender.write(change, changes++ === 0))
-      const pause = sender.sendIfFull() ?? (count % TURN_KEYS === 0 && nextTurn())
-      if (!pause) continue
-      await pause
-      options.onProgress('write', sender.done, total)
-      if (options.signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
-    }
-  }
-  try {
-    for (const content of contents)
-      for await (const {store, buckets} of content.loaded())
-        for (const bucket of buckets) await sendBucket(store, bucket)
-    await sender.finish()
-    await syncLogs(options.link, options.timeoutMs)
-    return sender.kept
-  } catch (error) {
-    await sender.abandon()
-    throw error instanceof KvError ? unfinished(error, sender.done, total) : error
-  }
-}
-
-function unfinished({code, message}: KvError, done: number, total: number): KvError {
-  const cure = CURES.get(message.split(' ')[0]!) ?? ''
+function unfinished({code, message, hint}: KvError, done: number, total: number): KvError {
+  const cure = CURES.get(message.split(' ')[0]!) ?? (code === 'E_TARGET' && hint ? `${hint} ` : '')
   return new KvError(
     code === 'E_INTERRUPTED' ? code : 'E_PARTIAL',
     `${message.replace(/\.?$/, '.')} ${formatCount(done)} of ${counted(total, 'key')} are back, and none was overwritten.`,

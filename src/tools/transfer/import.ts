@@ -6,6 +6,7 @@ import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {RedisData} from '../../redis-files/redis-data.ts'
 import {counted} from '../text/units.ts'
 import {KeySender} from './key-sender.ts'
+import {importMode} from './load-mode.ts'
 import {KeySizes} from './key-sizes.ts'
 import {requireDatabases, requireLevel, requireRoom} from '../cluster/target-room.ts'
 import {LEVEL_MODULE_TYPES} from '../../base/feature-level.ts'
@@ -111,8 +112,12 @@ async function write(
   const evicted = await target.watchEvictions()
   try {
     const keptLibraries = await loadCatalog(checked, options)
-    for (const {data, large} of checked) {
-      const [sender, tell] = [new KeySender(target, replaces, large), progressOf('write', data, files, options)]
+    for (const {data, large, findings} of checked) {
+      await target.claimTags(findings.tagUsers)
+      const [sender, tell] = [
+        new KeySender(target, importMode(replaces), large),
+        progressOf('write', data, files, options),
+      ]
       senders.push(sender)
       await data.read({...naming, signal, afterStep: (share) => tell(share) ?? sender.sendIfFull()}, sender)
       await sender.finish()

@@ -7,6 +7,7 @@ import {Change, RecordCursor, RecordWriter, walkSealed} from '../../record/codec
 import {OP_DELETE, OP_SET} from '../../record/op.ts'
 import {REQUEST_BYTES, REQUEST_CHANGES} from './key-sizes.ts'
 import {LargeKey} from './large-key.ts'
+import type {LoadMode} from './load-mode.ts'
 import type {ReplayTarget} from '../replay/target.ts'
 import type {KeySink} from '../../redis-files/key-reader.ts'
 
@@ -18,7 +19,7 @@ export class KeySender implements KeySink {
   done = 0
   kept = 0
   readonly #target: ReplayTarget
-  readonly #replaces: boolean
+  readonly #mode: LoadMode
   readonly #largePlaces: ReadonlySet<number>
   readonly #small = new RecordWriter()
   readonly #request = new RecordWriter()
@@ -30,9 +31,9 @@ export class KeySender implements KeySink {
   #sending: Promise<unknown> = Promise.resolve()
 
   /** `largePlaces`: as `KeySizes` has found them. */
-  constructor(target: ReplayTarget, replaces: boolean, largePlaces: ReadonlySet<number>) {
+  constructor(target: ReplayTarget, mode: LoadMode, largePlaces: ReadonlySet<number>) {
     this.#target = target
-    this.#replaces = replaces
+    this.#mode = mode
     this.#largePlaces = largePlaces
   }
 
@@ -44,7 +45,7 @@ export class KeySender implements KeySink {
 
   #begin(change: Change): void {
     this.#current?.end()
-    this.#current = this.#largePlaces.has(++this.#keys) ? new LargeKey(this.#target, change, this.#replaces) : null
+    this.#current = this.#largePlaces.has(++this.#keys) ? new LargeKey(this.#target, change, this.#mode) : null
     if (this.#current) return void this.#large.push(this.#current)
     if (change.op === OP_SET) return
     this.#deletion.bucket = change.bucket
@@ -76,7 +77,7 @@ export class KeySender implements KeySink {
     await this.#sending
     this.#large = this.#large.filter(({isDone}) => !isDone)
     const small = requests.map(async ({key, records, keys}) => {
-      const kept = await this.#target.call(['KVLOAD', key, this.#replaces ? 'REPLACE' : 'KEEP', records], key)
+      const kept = await this.#target.call(this.#mode.load(key, records), key)
       this.#count(keys, Number(kept))
     })
     const large = this.#large.map(async (key) => {

@@ -2,12 +2,12 @@
  * A key of an import that takes several requests. It is built under another name in the same bucket, and renamed when
  * it is complete. Until then it expires after a day, so that a killed import leaves nothing for ever.
  */
-import {randomBytes} from 'node:crypto'
 import {keyBucket} from '../../base/crc16.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {Change, NO_EXPIRY, RecordWriter} from '../../record/codec.ts'
 import * as op from '../../record/op.ts'
 import {REQUEST_BYTES, REQUEST_CHANGES, changesIn} from './key-sizes.ts'
+import type {LoadMode} from './load-mode.ts'
 import type {ReplayTarget} from '../replay/target.ts'
 
 const UNFINISHED_MS = 24 * 3_600_000
@@ -31,7 +31,7 @@ export class LargeKey {
   /** The size of the records that wait to be sent. */
   pendingBytes = 0
   readonly #target: ReplayTarget
-  readonly #replaces: boolean
+  readonly #mode: LoadMode
   readonly #name: Buffer
   readonly #aside: Buffer
   readonly #change = new Change()
@@ -42,11 +42,11 @@ export class LargeKey {
   #hasBegun = false
   #isComplete = false
 
-  constructor(target: ReplayTarget, {bucket, key, keyOff, keyLen}: Change, replaces: boolean) {
+  constructor(target: ReplayTarget, {bucket, key, keyOff, keyLen}: Change, mode: LoadMode) {
     this.#target = target
-    this.#replaces = replaces
+    this.#mode = mode
     this.#name = Buffer.from(key.subarray(keyOff, keyOff + keyLen))
-    this.#aside = Buffer.from(`kv:import:${tagFor(bucket)}${randomBytes(8).toString('hex')}`)
+    this.#aside = Buffer.from(`kv:import:${tagFor(bucket)}${mode.suffix()}`)
     Object.assign(this.#change, {bucket, epoch: 0, seq: 0, time: 0}).setKey(this.#aside, 0, this.#aside.length)
     this.#write(op.OP_DELETE)
   }
@@ -107,7 +107,7 @@ export class LargeKey {
   async send(): Promise<void> {
     const [requests, isLast] = [this.#requests.splice(0), this.#isComplete]
     this.pendingBytes = 0
-    if (!this.#hasBegun) this.isKept = !this.#replaces && (await this.#call('EXISTS', this.#name)) === 1
+    if (!this.#hasBegun) this.isKept = !this.#mode.replaces && (await this.#call('EXISTS', this.#name)) === 1
     this.#hasBegun = true
     for (const records of this.isKept ? [] : requests) await this.#call('KVLOAD', this.#aside, 'REPLACE', records)
     if (isLast && !this.isKept) await this.#rename()
@@ -116,7 +116,7 @@ export class LargeKey {
 
   async #rename(): Promise<void> {
     try {
-      this.isKept = (await this.#call(this.#replaces ? 'RENAME' : 'RENAMENX', this.#aside, this.#name)) === 0
+      this.isKept = (await this.#call(...this.#mode.rename(this.#aside, this.#name))) === 0
       if (this.isKept) await this.#call('DEL', this.#aside)
     } catch (error) {
       // The key has expired meanwhile, or a request whose reply was lost has renamed it.

@@ -132,7 +132,8 @@ export const WITHOUT_CASE: Readonly<Record<string, string>> = {
     'slowlog commandlog latency acl|log acl|load acl|save script|load script|flush function',
   'Other benchmarks measure it: table, backup, keys, log and cluster':
     'cluster|keystats save bgsave bgrewriteaof shutdown datalog kvbackup kvload kvfollow kvapply requestmove dumpbucket',
-  'Only kv restore sends it, in requests of a bounded size; DIGEST is a job': 'kvrestore kvfill',
+  'Only kv restore sends it, in requests of a bounded size; DIGEST is a job':
+    'kvrestore kvfill kvundo kvundoload kvundorename',
   'Another process makes the RDB': 'sync psync replconf',
   'It is DUMP or RESTORE, which have cases': 'migrate restore-asking',
   'Only nodes send it, as a part of MOVE and COPY': 'dbtake',

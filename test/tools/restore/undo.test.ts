@@ -4,11 +4,14 @@
  * @module-tag release
  */
 import {cpSync, readdirSync, rmSync} from 'node:fs'
-import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
+import {afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi} from 'vitest'
+import {tagBucket} from '../../../src/base/database-tag.ts'
 import {PLAIN_SUFFIX} from '../../../src/datalog/segment/segment-files.ts'
 import {startNode} from '../../../src/node/node.ts'
 import {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
 import {HistoryReader} from '../../../src/tools/cluster/history.ts'
+import {spread} from '../../../src/tools/database/spread.ts'
+import {ReplayTarget} from '../../../src/tools/replay/target.ts'
 import {flushEvent} from '../../../src/tools/restore/flush-event.ts'
 import {undoFlush, type UndoOptions, type UndoResult} from '../../../src/tools/restore/undo.ts'
 import {connectTo} from '../../node/live-node.ts'
@@ -134,6 +137,50 @@ describe.each([0, 1])('database %i', (database) => {
     },
   )
 
+  test('does not get back what clients tried to delete, before or during the undo', {tags: ['ci']}, async () => {
+    await inIt('JSON.SET doc $ 1; SET d 1')
+    const event = await flushed(() => inIt('FLUSHDB; DEL a; UNLINK set zset; GETDEL b; JSON.DEL doc; EXPIRE d -1'))
+    const announce = async (): Promise<void> => void (await inIt('DEL c long; SET hash new; DEL hash; LPOP jobs'))
+    expect(await undo(event, {announce})).toMatchObject({keys: 7, kept: 3})
+    expect(await inIt('DBSIZE; EXISTS near{1} jobs log large')).toBe(':4 :4')
+    expect((await new HistoryReader(link).next()).find(({cause}) => cause === 'undo-started')?.kind).toBe('restore')
+    await waitFor('the end is an event', async () =>
+      (await new HistoryReader(link).next()).some(
+        ({text}) => text === `The undo of event ${event} brought back 4 keys`,
+      ),
+    )
+  })
+
+  test.each(['FT.DROPINDEX idx DD', 'FT.DROP idx'])('gets its documents and index back after %s', async (drop) => {
+    await inIt('FT.CREATE idx PREFIX 1 doc: SCHEMA t TEXT; FT.CREATE other PREFIX 1 x SCHEMA t TEXT')
+    await runAll(plain, [['SELECT', `${database}`], ...many(300, (i) => ['HSET', `doc:${i}`, 't', `word ${i}`])])
+    await inIt('DEL doc:0')
+    const event = await flushed(() => inIt(`${drop}; FT.DROPINDEX other; DEL a doc:1; HSET doc:2 t new`))
+    expect((await new HistoryReader(link).next()).find(({id}) => id === event)).toMatchObject({
+      text: `The search index idx of database ${database} was dropped with its documents: 299 keys`,
+      isLogged: true,
+    })
+    expect(await undo(event)).toMatchObject({keys: 297, kept: 0, databases: [database]})
+    expect(await inIt('EXISTS a doc:0 doc:1; HGET doc:2 t; FT._LIST; FT.SEARCH idx word LIMIT 0 0')).toBe(
+      ':0 new *1 +idx *1 :297',
+    )
+  })
+
+  test('counts each key once although its bucket gets another master during the undo', async () => {
+    await runAll(plain, [['SELECT', `${database}`], ...many(1_500, (i) => ['SET', `page:${i}`, 'v'.repeat(8_000)])])
+    const before = await storedKeys(ports)
+    const event = await flushed(() => inIt('FLUSHDB'))
+    const master = await cluster.masterOf(1)
+    const node = cluster.nodes.slice(0, 2).find((one) => one !== master)!.nodeId
+    const moved = String(tagBucket(1))
+    const announce = async (): Promise<void> => {
+      await link.change({type: 'target', node, buckets: moved})
+      await waitFor('the bucket has moved', async () => (await cluster.masterOf(1)) !== master)
+    }
+    expect(await undo(event, {announce})).toMatchObject({keys: 1_511, kept: 0})
+    expect(await storedKeys(ports)).toEqual(before)
+  })
+
   test('is restored beside itself as it was before the first of two flushes', async () => {
     const event = await flushed(() => inIt('FLUSHDB; SET a new; SET z 1; FLUSHDB'), 2)
     await restoreInto(ports[0]!, dir, {...(await flushEvent(link, event, database)), into: 9})
@@ -157,6 +204,56 @@ test.each([
   const before = await storedKeys(ports)
   expect(await undo(await flushed(flush, events))).toMatchObject({keys: 33})
   expect(await storedKeys(ports)).toEqual(before)
+})
+
+test('the undo of FLUSHDB on the cluster port brings back only what that has deleted', {tags: ['ci']}, async () => {
+  const before = await storedKeys(ports)
+  const event = await flushed(() => Promise.all(ports.map((port) => callOnce(port, 'FLUSHDB'))), 2)
+  expect(await say('DBSIZE; SELECT 1; DBSIZE')).toBe(':0 :11')
+  expect(await undo(event)).toMatchObject({keys: 11, kept: 0})
+  expect(await storedKeys(ports)).toEqual(before)
+})
+
+test('a request that is sent twice does not count its own keys as newer', async () => {
+  const event = await flushed(() => say('SELECT 1; FLUSHDB'))
+  const {call} = ReplayTarget.prototype as {call: ReplayTarget['call']}
+  const spy = vi.spyOn(ReplayTarget.prototype, 'call').mockImplementation(async function (this: ReplayTarget, ...args) {
+    await call.apply(this, args)
+    return call.apply(this, args)
+  })
+  expect(await undo(event).finally(() => spy.mockRestore())).toMatchObject({keys: 11, kept: 0})
+})
+
+test('what a transaction deletes after its flush stays deleted', async () => {
+  const event = await flushed(() => say('SELECT 1; MULTI; FLUSHDB; DEL a; SET b 2; DEL b; EXEC'))
+  expect(await undo(event)).toMatchObject({keys: 9})
+  expect(await say('SELECT 1; EXISTS a b')).toBe(':0')
+})
+
+test('a copy of the log that lacks the newest changes is refused', async () => {
+  const copy = tempDir('copy').path
+  const event = await flushed(() => say('SELECT 1; FLUSHDB'))
+  cpSync(dir, copy, {recursive: true, filter: (path) => path === dir || path.endsWith(PLAIN_SUFFIX)})
+  await say('SELECT 1; DEL a')
+  expect(await failureOf(undo(event, {paths: [copy], timeoutMs: 500}))).toMatch(
+    /^E_TARGET The data log lacks the newest/,
+  )
+})
+
+test('after a gap, the undo refuses only if it would bring back keys of that bucket', async () => {
+  const first = await flushed(() => say('SELECT 1; FLUSHDB'))
+  await say('SELECT 3; SET rewritten old')
+  const [second, third] = [await flushed(() => say('SELECT 2; FLUSHDB')), await flushed(() => say('SELECT 3; FLUSHDB'))]
+  await stopLog()
+  await say('SELECT 1; SET a new; DEL a; SET b new')
+  for (const database of ['1', '3'])
+    await runAll(plain, [['SELECT', database], ...many(20, () => ['SET', 'rewritten', 'v'.repeat(900_000)])])
+  await startLog(cluster, dir)
+  expect(await failureOf(undo(first))).toMatch(
+    /^E_TARGET The data log has a gap in 1 bucket \(9842\).* 10 keys .* Nothing was written/,
+  )
+  expect([await undo(second), await undo(third)]).toMatchObject([{keys: 11}, {keys: 0}])
+  expect(await undo(first, {acceptsLoss: true})).toMatchObject({keys: 10, remarks: [expect.stringContaining('a gap')]})
 })
 
 test('keys follow their database through SWAPDB', async () => {
@@ -234,4 +331,22 @@ test('a log that began after the flush is refused', async () => {
   for (const event of events)
     expect(await failureOf(undo(event, {paths: [late]}))).toMatch(/^E_NOT_FOUND The log does not have/)
   expect(await say('DBSIZE; SELECT 1; DBSIZE')).toBe(':0 :0')
+})
+
+test('a key that was deleted after its database was spread stays deleted', async () => {
+  const [nodes, folder] = [new DatabaseNodes(), tempDir('spread').path]
+  await nodes.start(1, {hasWatchdog: false})
+  const {address, standalone} = nodes.nodes[0]!
+  const own = new ClusterLink([address], {})
+  onTestFinished(() => (own.close(), nodes.stop()))
+  await startLog(nodes, folder)
+  await runAll(standalone!.port, lines('MSET a 1 b 1 c 1; FLUSHDB'))
+  const {id} = await waitFor('the event', async () =>
+    (await new HistoryReader(own).next()).find(({kind}) => kind === 'flush'),
+  )
+  const quiet = {signal: new AbortController().signal, onProgress: () => undefined, confirm: async () => undefined}
+  await spread({link: own, database: 0, isOffline: false, ...quiet})
+  await runAll(standalone!.port, lines('DEL a; SET b 2; DEL b'))
+  expect(await undo(id, {link: own, paths: [folder]})).toMatchObject({keys: 1})
+  expect(await callOnce(standalone!.port, 'KEYS', '*')).toBe('*1\r\n$1\r\nc\r\n')
 })

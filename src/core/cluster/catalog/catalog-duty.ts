@@ -3,9 +3,10 @@
  * and finds out when the other nodes have applied an entry. That is needed because a client may call a script on any
  * node right after loading it, and Raft only confirms a majority.
  */
+import {NO_TAG_USERS} from '../../../base/key-owner.ts'
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {encodeCatalog} from '../../../record/catalog.ts'
-import {recordedConfig} from './recorded-config.ts'
+import {recordedConfig, selectableDatabases} from './recorded-config.ts'
 import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../peer/message.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {levelNeeded} from '../map/entry.ts'
@@ -26,6 +27,7 @@ interface CatalogOwner {
   now(): number
   linkOf(index: number): Link | null
   requestWork(): void
+  databaseCount(): number
   readonly recorder: Recorder | null
   readonly journal: Journal | null
 }
@@ -38,6 +40,9 @@ export class CatalogDuty {
   readonly #awaited = new Map<Link, number>()
   #asked = {index: 0, at: 0}
   #logged: RecordedCatalog | null = null
+  /** The revision of the cluster map at which `#hasDatabases` was determined. */
+  #revision = -1
+  #hasDatabases = false
 
   constructor(owner: CatalogOwner) {
     this.#c = owner
@@ -88,10 +93,15 @@ export class CatalogDuty {
     const log = journal?.isOn && !journal.isBroken ? journal : recorder
     if (!log) return void (this.#logged = null)
     const map = this.#c.map()
-    const {libraries, databaseTags, spread, users, indexes, version} = map.catalog
+    const {libraries, databaseTags, spread, users, indexes, tagUsers, version} = map.catalog
     const needsPassword = map.level >= PASSWORD_LEVEL ? map.wantsPassword : undefined
     const last = this.#logged
-    if (last?.version === version && last.needsPassword === needsPassword && last.config?.fsync === map.syncMode) return
+    if (this.#revision !== map.revision) this.#hasDatabases = selectableDatabases(map, 1) > 0
+    this.#revision = map.revision
+    const isSame =
+      last?.version === version && last.needsPassword === needsPassword && last.config?.fsync === map.syncMode
+    if (isSame && (last.tagUsers ?? NO_TAG_USERS) === tagUsers && (last.config.databases !== 0) === this.#hasDatabases)
+      return
     const access = {...(users.length > 0 && {users}), ...(needsPassword !== undefined && {needsPassword})}
     this.#logged = {
       libraries,
@@ -100,8 +110,9 @@ export class CatalogDuty {
       ...(spread && {spread}),
       ...access,
       ...(indexes.length > 0 && {indexes}),
+      ...(tagUsers !== NO_TAG_USERS && {tagUsers}),
       version,
-      config: recordedConfig(map),
+      config: recordedConfig(map, recorder ? undefined : this.#c.databaseCount()),
     }
     log.note(encodeCatalog(this.#logged))
   }

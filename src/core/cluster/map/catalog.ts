@@ -4,6 +4,7 @@
  * entry names the state that it follows. Entries do not change the map's revision, because clients need not learn of
  * them.
  */
+import {NO_TAG_USERS, withTagUsers, type TagUsers} from '../../../base/key-owner.ts'
 import {sha1} from '../../../base/sha1.ts'
 import {
   CATALOG_EVAL_SCRIPTS_MAX,
@@ -37,7 +38,9 @@ export interface StoredSetting {
 
 /** The content that a restore adds to the catalog when it finishes. */
 export interface RestoredCatalog
-  extends Required<Omit<CatalogContent, 'spread' | 'indexes'>>, Pick<CatalogContent, 'spread' | 'indexes'> {
+  extends
+    Required<Omit<CatalogContent, 'spread' | 'indexes' | 'tagUsers'>>,
+    Pick<CatalogContent, 'spread' | 'indexes'> {
   readonly settings: readonly StoredSetting[]
   /** The restored `notify-keyspace-events` bits. 0 keeps the cluster's current value. */
   readonly databaseEvents: number
@@ -107,6 +110,7 @@ export type CatalogEntry =
   /** `pin` keeps the databases in these buckets on this node, at an operator's request. `unpin` removes all pins. */
   | {readonly type: 'pin'; readonly node: string; readonly buckets: string}
   | {readonly type: 'unpin'}
+  | {readonly type: 'tag-users'; readonly added: TagUsers}
 
 export interface CatalogSnapshot extends CatalogContent {
   readonly pins?: readonly (readonly [bucket: number, node: string])[]
@@ -176,6 +180,8 @@ export class Catalog {
   /** The tag of each database (see CatalogContent). Each change replaces the array. */
   databaseTags: readonly number[]
   spread: Spread | null
+  /** Each change replaces the object. */
+  tagUsers: TagUsers
   /** notify-keyspace-events of the standalone port, as bits of changes/events.ts. */
   databaseEvents: number
   /** By bucket, the id of the node that its database is pinned to, regardless of where its clients connect. */
@@ -184,7 +190,7 @@ export class Catalog {
   migration: Migration | null
   /** The restore in progress, or null. Each change replaces the object. */
   restore: Restore | null
-  /** Counts the catalog's changes, except those of scripts and pins. An entry applies only if it names this version. */
+  /** Counts the catalog's changes, except those of scripts, pins and `tagUsers`. An entry applies only if it names this version. */
   version: number
   tokens: readonly string[]
   /** The SHA-1s of the scripts that were added by EVAL. They are evicted before those from SCRIPT LOAD. */
@@ -200,6 +206,7 @@ export class Catalog {
     this.restore = snapshot.restore ?? null
     this.databaseTags = snapshot.databaseTags ?? []
     this.spread = snapshot.spread ?? null
+    this.tagUsers = snapshot.tagUsers ?? NO_TAG_USERS
     this.databaseEvents = snapshot.databaseEvents ?? 0
     for (const script of scripts) this.#add(script)
     this.flushes = flushes
@@ -210,9 +217,9 @@ export class Catalog {
 
   /** The part of the catalog that savefiles hold, or null if that part is empty. */
   get content(): CatalogContent | null {
-    const {scripts, libraries, databaseTags, users, indexes, spread} = this
-    if (scripts.size + libraries.length + databaseTags.length + users.length + indexes.length === 0 && spread === null)
-      return null
+    const {scripts, libraries, databaseTags, users, indexes, spread, tagUsers} = this
+    const count = scripts.size + libraries.length + databaseTags.length + users.length + indexes.length
+    if (count === 0 && spread === null && tagUsers === NO_TAG_USERS) return null
     const some = {...(databaseTags.length > 0 && {databaseTags}), ...(users.length > 0 && {users})}
     return {
       scripts: [...scripts.values()],
@@ -220,6 +227,7 @@ export class Catalog {
       ...some,
       ...(indexes.length > 0 && {indexes}),
       ...(spread && {spread}),
+      ...(tagUsers !== NO_TAG_USERS && {tagUsers}),
     }
   }
 
@@ -246,6 +254,7 @@ export class Catalog {
   apply(entry: CatalogEntry): void {
     if (entry.type === 'pin') for (const bucket of parseBuckets(entry.buckets) ?? []) this.pins.set(bucket, entry.node)
     else if (entry.type === 'unpin') this.pins.clear()
+    else if (entry.type === 'tag-users') this.tagUsers = withTagUsers(this.tagUsers, entry.added)
     else if (entry.type !== 'scripts' && entry.type !== 'scripts-flushed') {
       if (entry.version !== this.version) return
       if (entry.type === 'swap-databases') this.#swap(entry.first, entry.second)

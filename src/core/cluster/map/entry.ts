@@ -5,7 +5,8 @@
  * All nodes must accept the same entries, including nodes of older versions. So the check of a type that they know may
  * never become stricter, and what they do not know is listed in `SINCE`.
  */
-import {LEVEL_FIRST, LEVEL_MAX, LEVEL_SEARCH} from '../../../base/feature-level.ts'
+import {LEVEL_10, LEVEL_FIRST, LEVEL_MAX, LEVEL_SEARCH} from '../../../base/feature-level.ts'
+import {isTagUsers} from '../../../base/key-owner.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
 import {MEMBERS_MAX, REPLICAS_MAX, DATABASES_MAX} from '../../../constants.ts'
 import {LEVEL_SHORT_LEASE, isLeaseMs, type LeaseTerms} from './lease-terms.ts'
@@ -292,6 +293,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   spread: {version: isCounter, token: isIncarnation, spread: (value) => value === null || isSpread(value)},
   pin: NODE_BUCKETS,
   unpin: {},
+  'tag-users': {added: isTagUsers},
   'database-events': {version: isCounter, token: isIncarnation, bits: isCounter},
   users: {version: isCounter, token: isIncarnation, removed: isTextList, added: isUserList},
   settings: {version: isCounter, token: isIncarnation, removed: isTextList, added: isSettingList},
@@ -350,6 +352,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   restoration: LEVEL_RESTORE,
   spread: LEVEL_SPREAD,
   indexes: LEVEL_SEARCH,
+  'tag-users': LEVEL_10,
 }
 
 /** From this feature level on, a `recovered` entry lists the copies that are behind their new master. */
@@ -363,7 +366,7 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return /^(scripts|scripts-flushed|libraries|indexes|users|settings|migration|restoration|spread|swap-databases|database-events|pin|unpin)$/.test(
+  return /^(scripts|scripts-flushed|libraries|indexes|users|settings|migration|restoration|spread|swap-databases|database-events|pin|unpin|tag-users)$/.test(
     entry.type,
   )
 }

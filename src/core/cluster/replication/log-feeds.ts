@@ -80,6 +80,13 @@ export class LogFeeds {
     this.#c.sets.doubt(bucket, false, DOUBT_UNLOGGED)
   }
 
+  /** The members whose data logs have all of these buckets of this master, apart from the records in flight. */
+  following(buckets: readonly number[]): number[] {
+    return [...this.#feeds.values()].flatMap((feed) =>
+      buckets.every((one) => feed.isFollowing(one)) ? feed.index : [],
+    )
+  }
+
   isLog(index: number): boolean {
     return this.#feeds.has(index)
   }

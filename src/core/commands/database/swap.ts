@@ -46,6 +46,7 @@ function swapKeys(c: Context, both: readonly [Database, Database]): void {
     }))
   })
   if (moved.some(({key}) => key.length > KEY_BYTES_MAX)) return c.fail(ERR_TOO_LONG)
+  for (const {tag} of both) c.engine.tagUsage.note('databases', tag)
   flushDatabases(c, both)
   // Suppress keyspace notifications: to clients none of these keys is new.
   const {events} = c.effects

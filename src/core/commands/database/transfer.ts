@@ -55,7 +55,8 @@ export function transfer(c: Context, to: Destination): void {
 /** False if the key already exists in the destination. */
 function transferHere(c: Context, source: number, {index, name, mode}: Destination): boolean {
   const {engine, effects, keyspace} = c
-  const {bucket, prefix} = engine.databases.of(index)
+  const {bucket, prefix, tag} = engine.databases.of(index)
+  engine.tagUsage.note('databases', tag)
   const key = Buffer.concat([prefix, name])
   const target = keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
   const isThere = target !== 0 && !keyspace.isExpired(target, c.expiredAt)

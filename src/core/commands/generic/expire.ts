@@ -15,6 +15,7 @@ function setExpiry(c: Context, unitMs: number, isAbsolute: boolean): void {
   const at = expireTime(c, 2, unitMs, isAbsolute, false)
   if (Number.isNaN(at)) return
   const node = c.lookup(1)
+  if (node === 0 && at <= c.expiredAt) c.missedDeletion(1)
   if (node === 0 || !isMet(options, expireAt(c.keyspace.memory, node), at)) return c.out.integer(0)
   if (at <= c.expiredAt) {
     c.effects.delete(c.bucket, node)

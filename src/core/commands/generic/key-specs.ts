@@ -147,5 +147,8 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
   }),
   flushSpec('flushall', 'Deletes all keys of the node; on the standalone port, of all databases.'),
-  flushSpec('flushdb', 'Deletes all keys of the node; on the standalone port, of the selected database.'),
+  flushSpec(
+    'flushdb',
+    'Deletes the keys of the selected database; on the cluster port, those of database 0 on the node.',
+  ),
 ]

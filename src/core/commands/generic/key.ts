@@ -13,22 +13,23 @@ import {startRename} from './jobs-copy.ts'
 import {withHandlers} from '../../execution/handlers.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {KEY_SPECS} from './key-specs.ts'
-import {parkForAll} from '../../execution/admission/admission.ts'
 import {randomkey} from './random-key.ts'
 import {flushAll, flushOne} from '../database/flush.ts'
 import {spreadRandomKey, spreadSize} from '../database/spread/whole.ts'
-import {newFlush, reportFlushOfNode} from '../shared/flush-events.ts'
+import {flushMaster} from '../database/cluster-flush.ts'
 import {servedKeys} from '../../execution/sizes/served-keys.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
-import {indexDropper} from '../search/index-catalog.ts'
 
 function del(c: Context): void {
   let deleted = 0
   c.effects.beginGroup()
   for (let i = 1; i < c.argc; i++) {
     const node = c.lookup(i)
-    if (node === 0) continue
+    if (node === 0) {
+      c.missedDeletion(i)
+      continue
+    }
     c.effects.delete(c.bucket, node)
     c.notify(EVENT_GENERIC, 'del', i)
     deleted++
@@ -58,7 +59,7 @@ function rename(c: Context): void {
   moveName(c, false)
 }
 
-function renamenx(c: Context): void {
+export function renamenx(c: Context): void {
   moveName(c, true)
 }
 
@@ -88,13 +89,9 @@ function dbsize(c: Context): void {
 
 function flush(c: Context): void {
   if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'ASYNC') && !c.is(1, 'SYNC'))) return c.fail(ERR_SYNTAX)
-  if (c.database !== null) return c.command.fullName === 'flushall' ? flushAll(c) : flushOne(c, c.database)
-  if (parkForAll(c)) return
-  const request = newFlush(c)
-  reportFlushOfNode(c, request)
-  c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket), request.flushId)
-  indexDropper(c, ({keys}) => keys.onlyBucket < 0 || c.engine.roles.isServing(keys.onlyBucket))()
-  c.out.ok()
+  if (c.database === null) flushMaster(c)
+  else if (c.command.fullName === 'flushall') flushAll(c)
+  else flushOne(c, c.database)
 }
 
 export const KEY_COMMANDS: readonly CommandSpec[] = [

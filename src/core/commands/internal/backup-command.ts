@@ -55,10 +55,9 @@ function release({engine, session, out}: Context, feed: Feed): void {
   const isUnchanged = feed.isUnchanged()
   const isCut = engine.backups.release(session) && isUnchanged
   const {map} = engine.cluster!
-  const {catalog, wantsPassword, members} = map
-  const databases = members.some((member) => member?.standalonePort) ? engine.databases.count : 0
+  const {catalog, wantsPassword} = map
   const needsPassword = wantsPassword || engine.users.nodePassword !== ''
-  const content = isCut && {...catalog.content, config: {...recordedConfig(map), databases}}
+  const content = isCut && {...catalog.content, config: recordedConfig(map, engine.databases.count)}
   const recorded = {scripts: [], libraries: [], ...content, needsPassword, version: catalog.version}
   out.bulkBuffer(Buffer.from(JSON.stringify({isCut, keys: feed.keys, catalog: recorded} satisfies Released)))
   engine.gate?.touchAll(false)

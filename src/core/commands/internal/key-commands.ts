@@ -74,6 +74,6 @@ function parseJson(text: string): unknown {
   }
 }
 
-function databasesOf({engine: {databases}}: Context): DatabaseOfTag {
-  return databasesIn({databaseTags: databases.tags, spread: databases.spread}, databases.count)
+function databasesOf({engine}: Context): DatabaseOfTag {
+  return databasesIn(engine.tagUsage.owners)
 }

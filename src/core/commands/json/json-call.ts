@@ -42,9 +42,15 @@ export function runJson(c: Context, body: JsonBody, hidesOtherTypes = false): vo
     const node = isReadOnly ? c.lookupRead(i) : c.lookup(i)
     const isDocument = node !== 0 && types.of(node) === types.documents
     if (node !== 0 && !isDocument && !hidesOtherTypes) return c.fail(ERR_WRONG_TYPE)
+    if (node === 0 && deletesDocument(c)) c.missedDeletion(i)
     keys.push(isDocument || !isReadOnly ? new LockedKey(c, i) : null)
   }
   startSteps(c, {isReadOnly}, (job) => new JsonCall(c, job, keys).run(body))
+}
+
+function deletesDocument(c: Context): boolean {
+  const {fullName} = c.command
+  return (fullName === 'json.del' || fullName === 'json.forget') && (c.argc === 2 || c.is(2, '$') || c.is(2, '.'))
 }
 
 export class JsonCall {

@@ -10,6 +10,8 @@ import {requireAllKeys} from '../../execution/admission/guard.ts'
 import {changeCatalog, newToken} from '../../execution/cluster-wide/catalog-change.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
+import {clientText} from '../../cluster/events/wording.ts'
+import {reportDrop, type Dropped} from '../shared/flush-events.ts'
 import {deleteTask} from './delete-task.ts'
 import {indexNamed, mayUseIndex, ownerOfSession, requireIndexAccess, searchHandler} from './index-access.ts'
 import {indexDropper, indexPlan, indexesToAdd, storedNamed, type IndexEdit} from './index-catalog.ts'
@@ -71,10 +73,17 @@ function drop(c: Context, name: string, deletes: boolean): void {
   if (!deletes) return change(c, ({indexes}) => replacing(indexes, upkeep.stored, () => []))
   requireIndexAccess(c, upkeep.index.schema, 'write')
   const dropIndex = indexDropper(c, (one) => one === upkeep)
+  const by = clientText(c.session)
   startSearchJob(c, function* (job) {
-    // Use a tunnel even to this node, so that its deletions are acknowledged before the definition is dropped.
-    const reading = {engine, job, upkeep, meter: new Meter(), task: deleteTask(engine, upkeep), mayWait: true}
-    yield* runTask(reading, ['ft.dropindex'], engine.databases.forwarding === null)
+    let dropped: Dropped | null = null
+    const task = deleteTask(engine, upkeep, (sum) => (dropped = sum))
+    try {
+      // Use a tunnel even to this node, so that its deletions are acknowledged before the definition is dropped.
+      const reading = {engine, job, upkeep, meter: new Meter(), task, mayWait: true}
+      yield* runTask(reading, ['ft.dropindex'], engine.databases.forwarding === null)
+    } finally {
+      reportDrop(engine, by, upkeep, dropped)
+    }
     let reply: Answer | undefined
     dropIndex((answer) => {
       reply = answer

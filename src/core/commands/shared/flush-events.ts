@@ -1,13 +1,21 @@
-/** Reports FLUSHDB and FLUSHALL. Each event leads `kv restore` to the flush's first record in each bucket. */
+/** Reports FLUSHDB, FLUSHALL and FT.DROPINDEX DD. Each event leads `kv restore` to the flush's first record in each bucket. */
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
-import {LEVEL_FLUSH_MARKS} from '../../../record/flush-mark.ts'
+import {NO_TAG, tagBucket} from '../../../base/database-tag.ts'
+import {LEVEL_10} from '../../../base/feature-level.ts'
+import {printable} from '../../../base/monitoring/printable.ts'
+import {ownerOfKeys} from '../../../base/key-owner.ts'
+import {LEVEL_FLUSH_MARKS, dropIdOf} from '../../../record/flush-mark.ts'
 import {formatPosition} from '../../../record/log-position.ts'
 import {LEVEL_RESTORE} from '../../../protocol/restore.ts'
+import {logsOf} from '../../execution/undo/logs-of.ts'
 import {servedKeys} from '../../execution/sizes/served-keys.ts'
 import {clientText, countText} from '../../cluster/events/wording.ts'
-import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'
+import {DROP_CAUSE, type EventFacts} from '../../../base/monitoring/cluster-event.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 import type {Database} from '../../execution/database/databases.ts'
+import type {Upkeep} from '../../storage/search/upkeep.ts'
+
+const NAME_CHARS_MAX = 200
 
 /** One FLUSHDB or FLUSHALL request. */
 export interface Flush {
@@ -28,7 +36,10 @@ export function reportFlush({effects, keyspace, engine}: Context, flush: Flush, 
   for (const {tag, bucket} of flushed) {
     const keys = keyspace.tags.keys[tag]!
     const position = formatPosition({bucket, epoch: effects.epoch[bucket]!, seq: effects.seq[bucket]! + 1})
-    if (keys > 0) reportDatabase(engine, engine.databases.indexOf(tag), keys, {...flush, position})
+    if (keys === 0) continue
+    engine.undos.noteFlush(bucket)
+    const isLogged = logsOf(engine, [bucket]).length > 0
+    reportDatabase(engine, engine.databases.indexOf(tag), keys, {...flush, position, isLogged})
   }
 }
 
@@ -36,19 +47,62 @@ export function reportDatabase(engine: CommandPort, database: number, keys: numb
   report(engine, {text: `Database ${database} was flushed: ${countText(keys, 'key')}`, database, ...facts})
 }
 
-/** Call it before all buckets of this master are emptied. */
-export function reportFlushOfNode(c: Context, flush: Flush): void {
-  const {databases, roles, cluster} = c.engine
-  const keys = servedKeys(c.engine)
+/** Call it before the buckets of this master are emptied, except for the databases with the `kept` tags. */
+export function reportFlushOfNode(c: Context, flush: Flush, kept: readonly number[]): void {
+  const {engine, keyspace} = c
+  const {databases, roles, tagUsage} = engine
+  const keptIn = new Map<number, number>()
+  for (const tag of kept) keptIn.set(tagBucket(tag), (keptIn.get(tagBucket(tag)) ?? 0) + keyspace.tags.keys[tag]!)
+  const keys = keptIn.values().reduce((rest, count) => rest - count, servedKeys(engine))
   if (keys === 0) return
-  const bucketCount = bucketsWhere((bucket) => roles.isServing(bucket) && c.keyspace.visibleCount(bucket) > 0).length
-  report(c.engine, {text: `All buckets of a master were flushed: ${countText(keys, 'key')}`, bucketCount, ...flush})
-  if (!cluster?.map.members.some((member) => member?.standalonePort)) return
-  const served = databases.indexes.map((index) => databases.of(index)).filter(({bucket}) => roles.isServing(bucket))
-  reportFlush(c, flush, served)
+  const buckets = bucketsWhere((one) => roles.isServing(one) && keyspace.visibleCount(one) > (keptIn.get(one) ?? 0))
+  const what = kept.length === 0 ? 'All buckets of a master were' : "A master's keys outside the other databases were"
+  const text = `${what} flushed: ${countText(keys, 'key')}`
+  engine.undos.noteFlush()
+  const isLogged = logsOf(engine, buckets).length > 0
+  report(engine, {text, bucketCount: buckets.length, isLogged, ...(kept.length > 0 && {keptTags: kept}), ...flush})
+  const {owners} = tagUsage
+  const flushed = keyspace.tags.filled.filter((tag) => !kept.includes(tag) && ownerOfKeys(owners, tag) === tag)
+  reportFlush(
+    c,
+    flush,
+    flushed.map((tag) => databases.withTag(tag)).filter(({bucket}) => roles.isServing(bucket)),
+  )
 }
 
-function report({events, cluster}: CommandPort, facts: Omit<EventFacts, 'kind'>): void {
-  const isLogged = cluster?.map.members.some((member) => member?.log !== undefined && !member.isDown) ?? false
-  events.report({kind: 'flush', ...facts, isLogged}, LEVEL_RESTORE)
+/** What the masters have deleted for the drop of an index. */
+export interface Dropped {
+  readonly keys: number
+  readonly isLogged: boolean
+}
+
+/** `dropped` is null if the drop has failed, so that it may have deleted any part of the documents. */
+export function reportDrop(
+  engine: CommandPort,
+  by: string,
+  {stored, keys: {owner}}: Upkeep,
+  dropped: Dropped | null,
+): void {
+  if (dropped?.keys === 0) return
+  const database = owner === NO_TAG ? undefined : engine.databases.indexOf(owner)
+  const index = `search index ${printable(Buffer.from(stored.name, 'latin1').toString(), NAME_CHARS_MAX)}`
+  const what = database === undefined ? index : `${index} of database ${database}`
+  report(engine, {
+    text: dropped
+      ? `The ${what} was dropped with its documents: ${countText(dropped.keys, 'key')}`
+      : `The drop of the ${what} failed, and may have deleted some of its documents`,
+    cause: DROP_CAUSE,
+    ...(database !== undefined && {database}),
+    ...(marksDrops(engine) && {flushId: dropIdOf(stored.id)}),
+    ...{tag: owner, keyCount: dropped?.keys ?? 0, isLogged: dropped?.isLogged ?? logsOf(engine, []).length > 0, by},
+  })
+}
+
+/** True if all masters mark the deletions of a drop, as its undo requires. */
+export function marksDrops({cluster}: CommandPort): boolean {
+  return (cluster?.map.level ?? 0) >= LEVEL_10
+}
+
+function report({events}: CommandPort, facts: Omit<EventFacts, 'kind'>): void {
+  events.report({kind: 'flush', ...facts}, LEVEL_RESTORE)
 }

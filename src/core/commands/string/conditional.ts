@@ -13,7 +13,8 @@ import type {Context} from '../../execution/context.ts'
 
 export function delifeq(c: Context): void {
   const node = c.lookup(1)
-  if (node !== 0 && !isString(c, node)) return c.fail(ERR_WRONG_TYPE)
+  if (node === 0) c.missedDeletion(1)
+  else if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   deleteKey(c, node !== 0 && stringEquals(c, node, 2) ? node : 0)
 }
 
@@ -21,6 +22,7 @@ export function delifeq(c: Context): void {
 export function delex(c: Context): void {
   if (c.argc !== 2 && c.argc !== 4) return c.wrongArity()
   const node = c.lookup(1)
+  if (node === 0) c.missedDeletion(1)
   if (c.argc === 2 || node === 0) return deleteKey(c, node)
   if (!isString(c, node)) return c.fail('ERR Key should be of string type if conditions are specified')
   const isEqual = c.is(2, 'IFEQ')

@@ -145,6 +145,7 @@ function getset(c: Context): void {
 
 function getdel(c: Context): void {
   const node = c.lookupRead(1)
+  if (node === 0) c.missedDeletion(1)
   if (node === 0) return c.out.null()
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   replyString(c, node)

@@ -89,7 +89,8 @@ function flushesAll({fullName}: Command, index: number): boolean {
  * bucket.
  */
 function tagsOfKeys({command, request}: QueuedCommand): number[] {
-  if (command.fullName === 'kvload') return [NO_TAG, ...tagsIn(bucketOfKeys(command, request))]
+  if (command.fullName === 'kvload' || command.fullName === 'kvundoload')
+    return [NO_TAG, ...tagsIn(bucketOfKeys(command, request))]
   const {argc, buf, off, len} = request
   const tags: number[] = []
   const last = Math.min(command.lastKeyOf(request), argc - 1)

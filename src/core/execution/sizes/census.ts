@@ -7,6 +7,7 @@ import {SPREAD_TAG} from '../../../base/spread.ts'
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {DatabaseKeys} from '../../storage/keyspace/database-keys.ts'
+import {logsOf} from '../undo/logs-of.ts'
 import type {Databases} from '../database/databases.ts'
 import type {ClusterPort, DataPort} from '../ports.ts'
 
@@ -19,6 +20,8 @@ export interface Census {
   expiring: number
   /** The buckets that have keys. Empty unless the caller asked for them. */
   filled: number[]
+  /** For each answer of a master, the data logs that have its filled buckets. */
+  logs: (readonly number[])[]
 }
 
 /** A master's answer, which travels as JSON. Sets of buckets are formatted as ranges. */
@@ -27,6 +30,8 @@ interface Count {
   readonly keys: number
   readonly expiring: number
   readonly filled: string
+  /** Absent unless `filled` was asked for, and from a node of version 0.9. */
+  readonly logs?: readonly number[]
 }
 
 export function spreadKeysOf({keyspace, databases}: CensusEngine): DatabaseKeys {
@@ -41,7 +46,7 @@ export function countHere(engine: CensusEngine, buckets: readonly number[], list
   const {keyspace, roles, parking} = engine
   const served = buckets.filter((bucket) => roles.isServing(bucket) && !parking.holderOf(bucket))
   const spreadKeys = spreadKeysOf(engine)
-  const sum: Census = {keys: 0, expiring: 0, filled: []}
+  const sum: Omit<Census, 'logs'> = {keys: 0, expiring: 0, filled: []}
   for (const bucket of served) {
     if (keyspace.bucketCount(bucket) === 0) continue
     const {keys, expiring} = spreadKeys.countIn(bucket)
@@ -49,7 +54,12 @@ export function countHere(engine: CensusEngine, buckets: readonly number[], list
     sum.expiring += expiring
     if (listsFilled && keys > 0) sum.filled.push(bucket)
   }
-  return {...sum, served: formatBuckets(served), filled: formatBuckets(sum.filled)}
+  return {
+    ...sum,
+    served: formatBuckets(served),
+    filled: formatBuckets(sum.filled),
+    ...(listsFilled && {logs: logsOf(engine, sum.filled)}),
+  }
 }
 
 /** `done` is called later, with the census or an error text. `index` is the spread database's index. */
@@ -60,7 +70,7 @@ export function takeCensus(
   done: (result: Census | string) => void,
 ): void {
   const forwarding = engine.databases.forwarding!
-  const census: Census = {keys: 0, expiring: 0, filled: []}
+  const census: Census = {keys: 0, expiring: 0, filled: [], logs: []}
   const counted = new Set<number>()
   const until = forwarding.loop.now() + DATABASE_PATIENCE_MS
   const round = (left: readonly number[]): void => {
@@ -80,8 +90,9 @@ export function takeCensus(
     for (const buckets of byMaster.values())
       forwarding.ask(index, ['DBCOUNT', formatBuckets(buckets), String(Number(listsFilled))], take, buckets[0])
   }
-  const add = ({served, keys, expiring, filled}: Count): void => {
+  const add = ({served, keys, expiring, filled, logs}: Count): void => {
     for (const bucket of parseBuckets(served)!) counted.add(bucket)
+    census.logs.push(logs ?? logsOf(engine, []))
     census.keys += keys
     census.expiring += expiring
     census.filled.push(...parseBuckets(filled)!)

@@ -8,6 +8,7 @@ import type {Following} from '../database/following.ts'
 import type {Roles} from '../../cluster/replication/roles.ts'
 import type {Catalog, StoredSetting} from '../../cluster/map/catalog.ts'
 import type {Databases} from '../database/databases.ts'
+import type {TagUsage} from '../database/tag-usage.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Blocking} from '../waiting/blocking.ts'
 import type {Host} from '../host.ts'
@@ -18,6 +19,7 @@ import type {Search} from '../search/search.ts'
 
 interface Follower {
   readonly databases: Databases
+  readonly tagUsage: TagUsage
   readonly effects: Effects
   readonly blocking: Blocking
   readonly host: Host
@@ -49,6 +51,7 @@ export function followCatalog(engine: Follower, catalog: Catalog): void {
   const {events} = engine.effects
   events.databaseSetting = (catalog.databaseEvents || events.startSetting) & ~EVENTS_OFF
   engine.following.adopt(engine, catalog)
+  engine.tagUsage.follow(catalog.tagUsers)
   engine.search.indexes.follow(catalog.indexes, catalog.spread)
   const before = {databaseTags: databases.tags, spread: databases.spread}
   if (before.databaseTags === catalog.databaseTags && before.spread === catalog.spread) return

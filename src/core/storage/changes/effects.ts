@@ -252,10 +252,9 @@ export class Effects extends BatchFeed {
     this.endGroup()
   }
 
-  /** FLUSHALL: empties every bucket for which `isOurs` is true, but keeps the receipt keys. */
+  /** Empties every bucket for which `isOurs` is true, but keeps the receipt keys. The caller must notify the watches. */
   clearAll(isOurs: (bucket: number) => boolean, flushId?: string): void {
     const {keyspace} = this
-    if (this.watches.isActive) this.watches.touchAll((key) => this.has(key))
     for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
       if (!isOurs(bucket) || keyspace.visibleCount(bucket) === 0) continue
       this.beginFlush(bucket, flushId)

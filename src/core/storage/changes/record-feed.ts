@@ -369,6 +369,12 @@ export class RecordFeed {
     if (writer !== null) this.write(writer, change)
   }
 
+  /** Like `record`, for a change that has its key's hash. Readers of other keys do not wait for it. */
+  recordOfKey(change: Change): void {
+    const writer = this.nextOfKey(change.bucket, change.hash)
+    if (writer !== null) this.write(writer, change)
+  }
+
   /** Stamps the change with the bucket's current epoch and seq and the time, and writes its record. */
   protected write(writer: RecordWriter, change: Change): void {
     const {bucket} = change

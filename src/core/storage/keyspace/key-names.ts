@@ -1,7 +1,8 @@
 /** Reads a stored key as `kv keys` shows it: its database, its name without the database's tag, and its prefix. */
 import {NO_TAG, prefixLength, tagOf} from '../../../base/database-tag.ts'
 import {isReceiptKey} from '../../../base/receipt-key.ts'
-import {SPREAD_TAG, databaseOfTag, ownerOfTag, type DatabaseLayout} from '../../../base/spread.ts'
+import {ownerOfKeys, type KeyOwners} from '../../../base/key-owner.ts'
+import {SPREAD_TAG, databaseOfTag} from '../../../base/spread.ts'
 import type {KeyQuery} from '../../../base/monitoring/key-report.ts'
 
 /** A name of more bytes than this is truncated and ends with `...`. */
@@ -15,24 +16,22 @@ const PREFIX_BYTES_MAX = 128
 const ID_BYTES_MIN = 8
 const ZERO = 48
 
-/** Maps a stored key's tag, or NO_TAG, to the key's database. Returns null if no client can select that database. */
+/** Maps a stored key's tag, or NO_TAG, to the key's database. Returns null for a key of the cluster port. */
 export type DatabaseOfTag = (tag: number) => {readonly db: number; readonly hasPrefix: boolean} | null
 
-/** `count` is the number of databases that clients can select. */
-export function databasesIn(layout: DatabaseLayout, count = Infinity): DatabaseOfTag {
+export function databasesIn(owners: KeyOwners): DatabaseOfTag {
   const known = new Map<number, ReturnType<DatabaseOfTag>>()
   return (tag) => {
     if (!known.has(tag)) {
-      const owner = ownerOfTag(layout.spread, tag)
-      const db = owner === NO_TAG ? count : databaseOfTag(layout, owner)
-      known.set(tag, db < count ? {db, hasPrefix: owner !== SPREAD_TAG} : null)
+      const owner = ownerOfKeys(owners, tag)
+      known.set(tag, owner === NO_TAG ? null : {db: databaseOfTag(owners, owner), hasPrefix: owner !== SPREAD_TAG})
     }
     return known.get(tag)!
   }
 }
 
 export class KeyNames {
-  /** The database of the key that `select` accepted last, or null if no client can select it. */
+  /** The database of the key that `select` accepted last, or null for a key of the cluster port. */
   db: number | null = null
   readonly #query: KeyQuery
   readonly #databaseOf: DatabaseOfTag

@@ -72,6 +72,11 @@ export class TagCounts {
     this.#keyspace = keyspace
   }
 
+  /** The tags that have keys here. */
+  get filled(): number[] {
+    return [...this.keys.keys()].filter((tag) => this.keys[tag]! > 0)
+  }
+
   /** Returns the database tag of the node's key, or NO_TAG. */
   of(node: number): number {
     const {memory} = this.#keyspace

@@ -54,6 +54,7 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   weights: {node: nodeId(1), weights: [{bucket: 7, bytes: 2 ** 33, usualBytes: 65_536}]},
   scripts: {flushes: 0, scripts: [{source: 'return 1', isLoaded: true}]},
   'scripts-flushed': {flushes: 3},
+  'tag-users': {added: {databases: [0, 3], cluster: [70]}},
   'swap-databases': {version: 0, token: 'abcdef0123', first: 0, second: 1},
   migration: {
     version: 0,

@@ -174,7 +174,7 @@ test('a snapshot of a large value that keeps changing ends, with the last value'
   const log = new Logged()
   log.subject.run('SET', 'a', VALUE)
   log.sets.flush()
-  log.journal.rewrite(BUCKET)
+  log.journal.rewrite(BUCKET, 1)
   let steps = 0
   while (log.journal.work(1)) log.subject.run('SETRANGE', 'a', 0, ++steps)
   expect(steps).toBeGreaterThan(2)

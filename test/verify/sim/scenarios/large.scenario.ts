@@ -174,7 +174,7 @@ function* snapshotWhileApplying(stage: Stage): Script {
   const large = new Large(stage)
   yield* halfApply(stage, large)
   const {journal} = stage.node(large.replica).cluster
-  journal!.rewrite(large.bucket)
+  journal!.rewrite(large.bucket, Infinity)
   yield stage.must('the snapshot is on the disk', () => journal!.isSaved(large.bucket), SERVED_MS)
   large.demand(!large.isApplying(), 'a snapshot has half a group')
   stage.lose(large.master, 'wipe')

@@ -3,6 +3,7 @@ import {NO_TAG} from '../../../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../../../base/spread.ts'
 import {reportDatabase, type Flush} from '../../shared/flush-events.ts'
 import {takeCensus} from '../../../execution/sizes/census.ts'
+import {hasCommonLog} from '../../../execution/undo/logs-of.ts'
 import {isHiddenTag} from '../../../storage/keyspace/database-keys.ts'
 import {tagsIn} from '../../../storage/keyspace/tag-counts.ts'
 import type {Context} from '../../../execution/context.ts'
@@ -18,7 +19,11 @@ export function flushSpread(c: Context, flush: Flush, index: number, done: (repl
   takeCensus(engine, index, true, (census) => {
     if (typeof census === 'string') return done(Buffer.from(`-${census}\r\n`))
     if (census.keys === 0) return end(OK)
-    reportDatabase(engine, index, census.keys, {...flush, bucketCount: census.filled.length})
+    reportDatabase(engine, index, census.keys, {
+      ...flush,
+      bucketCount: census.filled.length,
+      isLogged: hasCommonLog(census.logs),
+    })
     engine.databases.forwarding!.writeToEach(index, census.filled, ['DBFLUSH', flush.flushId ?? []].flat(), end)
   })
 }
@@ -26,6 +31,7 @@ export function flushSpread(c: Context, flush: Flush, index: number, done: (repl
 /** Deletes the spread database's keys in the command's bucket. */
 export function flushSpreadBucket(c: Context, flushId?: string): void {
   const {bucket, keyspace, effects} = c
+  c.engine.undos.noteFlush(bucket)
   effects.beginFlush(bucket, flushId)
   if (otherTag(c) === undefined && keyspace.tags.receiptCount(bucket) === 0) effects.clear(bucket)
   else for (const node of spreadNodes(c)) effects.delete(bucket, node)

@@ -90,7 +90,11 @@ export const DUMP_COMMANDS: readonly CommandSpec[] = [
     since: '7.2.4',
     complexity: 'O(N) where N is the size of the records.',
     summary: 'Writes keys of one bucket for kv import.',
-    args: [KEY, {name: 'existing', type: 'oneof', args: [word('KEEP'), word('REPLACE')]}, text('records')],
+    args: [
+      KEY,
+      {name: 'existing', type: 'oneof', args: [word('KEEP'), word('REPLACE'), word('USED-BY')]},
+      text('records'),
+    ],
     run: kvload,
   },
 ]

@@ -5,8 +5,12 @@
  * The records are frames (record/batch.ts). A key begins with its SET, or with a DELETE that its parts follow. With
  * KEEP, a key that exists then stays as it is, and the reply counts it. The first key may have begun in an earlier
  * request; then it must exist. All of them are absolute, so a request may be sent again.
+ *
+ * KVLOAD key USED-BY DATABASE|CLUSTER writes nothing. It says whose keys will follow with the tag that `key` begins with
+ * (base/key-owner.ts).
  */
 import {keyBucket} from '../../../../base/crc16.ts'
+import {tagOf} from '../../../../base/database-tag.ts'
 import {isReceiptKey} from '../../../../base/receipt-key.ts'
 import {VALUE_BYTES_MAX} from '../../../../constants.ts'
 import {Change, FRAME_HEAD_BYTES, PartsReader, RecordCursor, walkFrames, walkSealed} from '../../../../record/codec.ts'
@@ -24,14 +28,26 @@ const OPS: ReadonlySet<number> = new Set([
   ...[op.OP_MAP_SET, op.OP_PART_SET, op.OP_PARTS],
 ])
 
+/** Decides whether the key of a change stays as it is, even if it is missing. */
+type Keeps = (change: Change) => boolean
+
 export function kvload(c: Context): void {
+  if (c.is(2, 'USED-BY')) return claimTag(c)
   const keeps = c.is(2, 'KEEP')
   if (!keeps && !c.is(2, 'REPLACE')) return c.fail(ERR_SYNTAX)
   if (requireAllKeys(c, 'write')) loadArgument(c, 3, keeps)
 }
 
+function claimTag(c: Context): void {
+  const {buf, off, len} = c.request
+  if (!c.is(3, 'DATABASE') && !c.is(3, 'CLUSTER')) return c.fail(ERR_SYNTAX)
+  if (!requireAllKeys(c, 'write')) return
+  c.engine.tagUsage.note(c.is(3, 'CLUSTER') ? 'cluster' : 'databases', tagOf(buf, off[1]!, len[1]!))
+  c.out.ok()
+}
+
 /** Checks and applies the records in argument `i`, and replies. */
-export function loadArgument(c: Context, i: number, keeps: boolean): void {
+export function loadArgument(c: Context, i: number, keeps: boolean | Keeps): void {
   const {buf, off, len} = c.request
   const records = buf.subarray(off[i], off[i]! + len[i]!)
   const problem = recordsProblem(c, records, LOAD_CHANGES_MAX)
@@ -66,7 +82,11 @@ export function recordsProblem({engine, bucket}: Context, records: Buffer, chang
 }
 
 /** Returns the number of existing keys that were kept. */
-export function loadRecords({keyspace, effects, bucket, expiredAt}: Context, records: Buffer, keeps: boolean): number {
+export function loadRecords(
+  {keyspace, effects, bucket, expiredAt}: Context,
+  records: Buffer,
+  keeps: boolean | Keeps,
+): number {
   const change = new Change()
   let [kept, isSkipping] = [0, false]
   // One group, so that a failover never leaves half a key.
@@ -77,7 +97,10 @@ export function loadRecords({keyspace, effects, bucket, expiredAt}: Context, rec
     change.hash = keyspace.hash(record.buf, record.keyOff, record.keyLen)
     change.node = keyspace.find(bucket, change.hash, record.buf, record.keyOff, record.keyLen)
     if (record.op === op.OP_SET || record.op === op.OP_DELETE) {
-      isSkipping = keeps && change.node !== 0 && !keyspace.isExpired(change.node, expiredAt)
+      isSkipping =
+        typeof keeps === 'function'
+          ? keeps(change)
+          : keeps && change.node !== 0 && !keyspace.isExpired(change.node, expiredAt)
       if (isSkipping) kept++
     }
     if (!isSkipping) apply(effects, change)

@@ -23,6 +23,7 @@ import {OP_SET} from '../../../../record/op.ts'
 import {requireAllKeys} from '../../../execution/admission/guard.ts'
 import {ERR_OUT_OF_MEMORY, ERR_SYNTAX, type Context} from '../../../execution/context.ts'
 import {TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
+import {tagsIn} from '../../../storage/keyspace/tag-counts.ts'
 import {beginHold} from '../../../execution/running/hold.ts'
 import {Batch} from './batch.ts'
 import {stringBytes} from '../../../storage/types/string/string-store.ts'
@@ -69,6 +70,9 @@ interface Marks {
 function finish(c: Context, batch: Batch, marks: Marks, error: string | null): void {
   const {out} = c
   if (!batch.isReadOnly) writeMark(c, marks, error === null ? marks.to : MARK_FAILED)
+  const filled = tagsIn(marks.bucket).filter((tag) => c.keyspace.tags.keys[tag]! > 0)
+  if (filled.length > 0)
+    c.engine.tagUsage.add({[c.engine.following.migration?.databases === 0 ? 'cluster' : 'databases']: filled})
   if (error !== null) return c.fail(`FAILED ${error}`)
   if (!batch.isReadOnly) return out.bulkString(marks.to)
   out.array(1 + batch.count)

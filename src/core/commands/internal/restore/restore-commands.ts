@@ -71,6 +71,9 @@ function finish(c: Context): void {
   const token = c.text(3)
   const file = c.argc === 5 ? catalogAt(c, 4) : undefined
   if (file === null) return
+  const into = engine.following.restore?.into
+  if (into) engine.tagUsage.note('databases', into.tag)
+  engine.tagUsage.add(file?.tagUsers ?? {})
   change(c, token, (own) => ({restore: null, ...(file && {added: merge(engine, own, file, token).added})}))
 }
 
