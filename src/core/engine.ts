@@ -172,6 +172,8 @@ export class Engine {
   maxAwayMs = AWAY_MS
   /** While this node is the Raft leader, it moves the cluster to leases of this length. */
   leaseMs = LEASE_MS_DEFAULT
+  /** Whether functions may change their library's variables only in a cluster of one node, or on each node. */
+  functionVariables: 'one-node' | 'per-node' = 'one-node'
   /** Whether group commit is on (cluster/peer/group-commit.ts). */
   hasGroupCommit = false
   /**

@@ -9,7 +9,7 @@ import type {Message} from '../core/execution/script-threads.ts'
 export const ENGINE = 0
 export const THREAD = 1
 
-const [TURN, KIND, OFFSET, LENGTH, TOTAL] = [0, 1, 2, 3, 4]
+const [TURN, KIND, OFFSET, LENGTH, TOTAL, STOP] = [0, 1, 2, 3, 4, 5]
 const CELLS_BYTES = 64
 const PART_BYTES = 256 * 1024
 const MORE = 0
@@ -45,6 +45,15 @@ export class Pipe {
 
   get isOurTurn(): boolean {
     return Atomics.load(this.#cells, TURN) === this.#side
+  }
+
+  /** True while the engine wants the turn back from a thread that is computing. */
+  get mustStop(): boolean {
+    return Atomics.load(this.#cells, STOP) === 1
+  }
+
+  set mustStop(isWanted: boolean) {
+    Atomics.store(this.#cells, STOP, Number(isWanted))
   }
 
   /** Blocks this thread for at most `timeoutMs`. Returns true if it is our turn. */

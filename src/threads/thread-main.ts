@@ -2,7 +2,7 @@
 import {getHeapStatistics} from 'node:v8'
 import {workerData} from 'node:worker_threads'
 import {SCRIPT_MEMORY_BYTES_MAX} from '../constants.ts'
-import {runInThread} from '../core/execution/script/thread-run.ts'
+import {ThreadRun} from '../core/execution/script/thread-run.ts'
 import {PAUSE, START} from '../core/execution/script/thread-talk.ts'
 import {LimitError} from '../lua/runtime/budget.ts'
 import {collectGarbage} from './collect.ts'
@@ -25,7 +25,11 @@ const LIVE_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX * 0.78
 /** In lockstep the engine gets a turn after this many steps. */
 const STEPS_PER_PAUSE = 200_000
 
-const {memory, isLockstep} = workerData as {readonly memory: SharedArrayBuffer; readonly isLockstep: boolean}
+const {memory, isLockstep, isKeeper} = workerData as {
+  readonly memory: SharedArrayBuffer
+  readonly isLockstep: boolean
+  readonly isKeeper: boolean
+}
 const pipe = new Pipe(memory, THREAD)
 
 /** Thrown when the engine has abandoned the script and sent the next one. Lua cannot catch this. */
@@ -70,7 +74,7 @@ class Port implements ThreadPort {
   }
 
   meter(steps: number, comingBytes: number): void {
-    if (isLockstep && steps - this.#pausedAt >= STEPS_PER_PAUSE) {
+    if (pipe.mustStop || (isLockstep && steps - this.#pausedAt >= STEPS_PER_PAUSE)) {
       this.#pausedAt = steps
       this.ask(PAUSE)
     }
@@ -87,10 +91,11 @@ class Port implements ThreadPort {
   }
 }
 
+const keeper = isKeeper ? new ThreadRun(true) : null
 for (let start = nextMessage(); ;) {
   const port = new Port()
   try {
-    port.ask(...runInThread(start, port))
+    port.ask(...(keeper ?? new ThreadRun(false)).run(start, port))
   } catch (error) {
     if (!(error instanceof Restart)) throw error
     start = error.start

@@ -1,6 +1,6 @@
 /**
  * The threads in which long scripts run. A thread starts when a script needs one, and ends when it has been idle for a
- * while.
+ * while. A node's *keeper* has the variables of its libraries, so it stays, and is stopped in another way.
  *
  * In lockstep the engine waits for each message of a thread. The outcome then does not depend on timing, so the
  * simulator and the engine's tests use this mode.
@@ -52,6 +52,8 @@ const IDLE: readonly [Thread[], Thread[]] = [[], []]
 export class Threads implements ScriptThreads {
   readonly #owner: ThreadOwner | null
   readonly #inUse = new Set<Thread>()
+  #keeper: Thread | null = null
+  isKeeperFree = true
 
   /** Without an owner the threads run in lockstep. */
   constructor(owner: ThreadOwner | null) {
@@ -63,34 +65,50 @@ export class Threads implements ScriptThreads {
   }
 
   take(): ScriptThread | null {
-    const isLockstep = this.#owner === null
-    let thread: Thread
-    try {
-      thread = IDLE[Number(isLockstep)]!.pop() ?? this.#start(isLockstep)
-    } catch (error) {
-      if (isLockstep) throw error
-      this.#owner.failed(error)
-      return null
-    }
+    const thread = IDLE[Number(this.#owner === null)]!.pop() ?? this.#start(false)
+    if (thread === null) return null
     this.#inUse.add(thread)
     thread.begin(this.#owner, () => this.#inUse.delete(thread))
     return thread
   }
 
-  #start(isLockstep: boolean): Thread {
-    if (addressSpaceLeft() < (this.#inUse.size + 1) * ADDRESS_SPACE_BYTES)
-      throw new Error('the limit on address space (ulimit -v) leaves no room for another thread')
-    return new Thread(isLockstep)
+  takeKeeper(): ScriptThread | null {
+    if (this.#keeper?.isDead !== false) this.#keeper = this.#start(true)
+    this.isKeeperFree = this.#keeper === null
+    this.#keeper?.begin(this.#owner, () => (this.isKeeperFree = true))
+    return this.#keeper
+  }
+
+  endKeeper(): void {
+    if (this.isKeeperFree) this.#keeper?.terminate()
+  }
+
+  #start(isKeeper: boolean): Thread | null {
+    const count = this.#inUse.size + Number(this.#keeper?.isDead === false)
+    try {
+      if (addressSpaceLeft() < (count + 1) * ADDRESS_SPACE_BYTES)
+        throw new Error('the limit on address space (ulimit -v) leaves no room for another thread')
+      return new Thread(this.#owner === null, isKeeper)
+    } catch (error) {
+      if (this.#owner === null) throw error
+      this.#owner.failed(error)
+      return null
+    }
   }
 
   /** Releases the threads in use. Called when the node has stopped. */
   close(): void {
     for (const thread of this.#inUse) thread.end()
+    this.#keeper?.terminate()
   }
 }
 
 class Thread implements ScriptThread {
   isWorking = false
+  isDead = false
+  readonly #isKeeper: boolean
+  /** The message that waits until the keeper has stopped its killed function. */
+  #unsent: readonly [kind: number, pieces: readonly Buffer[]] | null = null
   readonly #worker: Worker
   readonly #pipe: Pipe
   readonly #idle: Thread[]
@@ -98,22 +116,22 @@ class Thread implements ScriptThread {
   #owner: ThreadOwner | null = null
   #giveBack: (() => void) | null = null
   #idleTimer: NodeJS.Timeout | undefined
-  #isDead = false
   #hasStarted = false
 
-  constructor(isLockstep: boolean) {
+  constructor(isLockstep: boolean, isKeeper: boolean) {
+    this.#isKeeper = isKeeper
     const memory = pipeMemory()
     this.#pipe = new Pipe(memory, ENGINE)
     this.#isLockstep = isLockstep
     this.#idle = IDLE[Number(isLockstep)]!
     this.#worker = new Worker(ENTRY, {
       name: 'script',
-      workerData: {memory, isLockstep},
+      workerData: {memory, isLockstep, isKeeper},
       resourceLimits: {maxOldGenerationSizeMb: HEAP_MB_MAX},
     })
     this.#worker.on('error', (error) => {
       this.#owner?.failed(error)
-      this.#terminate()
+      this.terminate()
       this.#wake()
     })
     this.#worker.once('online', () => (this.#hasStarted = true))
@@ -127,12 +145,19 @@ class Thread implements ScriptThread {
   }
 
   send(kind: number, pieces: readonly Buffer[]): void {
+    this.#unsent = this.#pipe.isOurTurn ? null : [kind, pieces]
+    if (this.#unsent !== null) return
+    this.#pipe.mustStop = false
     this.#pipe.send(kind, pieces)
   }
 
   receive(): Message | null {
-    if (this.#isDead) return {kind: this.#hasStarted ? OUT_OF_MEMORY : NOT_STARTED, bytes: Buffer.alloc(0), length: 0}
-    if (this.#pipe.wait(this.#isLockstep ? LOCKSTEP_WAIT_MS : WAIT_MS)) return this.#pipe.take()
+    if (this.isDead) return {kind: this.#hasStarted ? OUT_OF_MEMORY : NOT_STARTED, bytes: Buffer.alloc(0), length: 0}
+    if (this.#pipe.wait(this.#isLockstep ? LOCKSTEP_WAIT_MS : WAIT_MS)) {
+      if (this.#unsent === null) return this.#pipe.take()
+      this.send(...this.#unsent)
+      return null
+    }
     if (this.#isLockstep) throw new Error('the thread of a script does not answer')
     this.isWorking = true
     void this.#pipe.whenOurTurn().then(() => this.#wake())
@@ -147,17 +172,22 @@ class Thread implements ScriptThread {
   end(): void {
     if (this.#giveBack === null) return
     this.#giveBack()
-    this.#giveBack = this.#owner = null
+    this.#giveBack = this.#owner = this.#unsent = null
+    if (this.#isKeeper) {
+      this.isWorking = false
+      this.#pipe.mustStop = true
+      return
+    }
     if (this.#isLockstep) this.#pipe.wait(LOCKSTEP_WAIT_MS)
     // A thread that waits for an answer can get the next script instead. A thread that is still computing can only be
     // terminated.
-    if (this.#isDead || !this.#pipe.isOurTurn) return this.#terminate()
+    if (this.isDead || !this.#pipe.isOurTurn) return this.terminate()
     this.#idle.push(this)
-    this.#idleTimer = setTimeout(() => this.#terminate(), IDLE_MS).unref()
+    this.#idleTimer = setTimeout(() => this.terminate(), IDLE_MS).unref()
   }
 
-  #terminate(): void {
-    this.#isDead = true
+  terminate(): void {
+    this.isDead = true
     if (this.#idle.includes(this)) this.#idle.splice(this.#idle.indexOf(this), 1)
     void this.#worker.terminate()
   }

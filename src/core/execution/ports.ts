@@ -65,6 +65,7 @@ export interface ClusterPort {
   readonly eviction: Eviction
   readonly minReplicas: number
   readonly diskProblem: string
+  functionVariables: 'one-node' | 'per-node'
 }
 
 /**

@@ -23,4 +23,9 @@ export interface ScriptThreads {
   readonly hasFree: boolean
   /** Returns null if the system allows no further thread. */
   take(): ScriptThread | null
+  readonly isKeeperFree: boolean
+  /** Like `take`, for the one thread that keeps the variables of libraries. Killing its script does not end it. */
+  takeKeeper(): ScriptThread | null
+  /** Ends that thread, unless it is in use. The next `takeKeeper` starts another. */
+  endKeeper(): void
 }

@@ -1,8 +1,9 @@
 /**
  * Fragments of the generated JavaScript. In all of them `d` is the function's depth, `t` a temporary that is read right
- * after it is set, `va` the varargs and `G` the globals. All other names are locals (scopes.ts) or belong to the
- * runtime (compile.ts). A script's bytes enter the code only through `literal`.
+ * after it is set, `va` the varargs and `G` the globals. All other names are locals (scopes.ts), flags (changes.ts) or
+ * belong to the runtime (compile.ts). A script's bytes enter the code only through `literal`.
  */
+import type {Local} from './scopes.ts'
 
 export interface Expression {
   /** Code that evaluates to one value. It needs no parentheses as an operand. */
@@ -21,6 +22,10 @@ export interface Expression {
   readonly name?: string
   /** The value of a string constant. */
   readonly text?: string
+  /** The variable that the expression is, or from which it is reached by indexing alone. */
+  readonly root?: Local | undefined
+  /** For a global or a field of one: its names, such as `table.insert`. */
+  readonly globalPath?: string | undefined
   /** The target of an assignment to this expression. */
   readonly place?: Place | undefined
 }
@@ -141,6 +146,8 @@ export function indexed(object: Expression, key: Expression, line: number, kind 
   return {
     code: `index(${object.code},${key.code},${site(line, object.name)})`,
     name: named(kind, key.text ?? '?'),
+    root: object.root,
+    globalPath: kind === 'global' ? key.text : object.globalPath && `${object.globalPath}.${key.text}`,
     place: {object: object.code, key: key.code, name: object.name},
   }
 }

@@ -2,6 +2,7 @@
 import {parseNumber} from '../runtime/number.ts'
 import {TAIL} from '../runtime/stack.ts'
 import {NIL, binary, commas, indexed, listOf, named, oneValue, site, stringConstant, unary} from './code.ts'
+import type {Changes} from './changes.ts'
 import type {Expression} from './code.ts'
 import type {Lexer} from './lexer.ts'
 import type {Scopes} from './scopes.ts'
@@ -27,9 +28,11 @@ export class Expressions {
   readonly #lexer: Lexer
   readonly #scopes: Scopes
   readonly #isResumable: boolean
+  readonly #changes: Changes | null
   readonly #functionBody: () => string
 
-  constructor(lexer: Lexer, scopes: Scopes, isResumable: boolean, functionBody: () => string) {
+  constructor(lexer: Lexer, scopes: Scopes, isResumable: boolean, changes: Changes | null, functionBody: () => string) {
+    this.#changes = changes
     this.#lexer = lexer
     this.#scopes = scopes
     this.#isResumable = isResumable
@@ -83,7 +86,7 @@ export class Expressions {
     if (local === undefined) return indexed({code: 'G'}, stringConstant(name), this.#lexer.lastLine, 'global')
     local.isUsed = true
     const kind = local.owner === this.#scopes.current ? 'local' : 'upvalue'
-    return {code: local.variable, place: local.variable, name: named(kind, name)}
+    return {code: local.variable, place: local.variable, name: named(kind, name), root: local}
   }
 
   field(object: Expression, kind?: string): Expression {
@@ -120,9 +123,11 @@ export class Expressions {
     return key
   }
 
-  #call({code, name}: Expression, self: readonly Expression[]): Expression {
+  #call(called: Expression, self: readonly Expression[]): Expression {
+    const {code, name} = called
     const {line} = this.#lexer
     const args = [...self, ...this.#arguments()]
+    this.#changes?.called(this.#scopes, called, args[0], line)
     const call = (callee: string, where: string): string =>
       args.length === 0 ? `at(${where},${callee})()` : `${callee}(${listOf(args, (last) => `at(${where},${last})`)})`
     const results = this.#isResumable

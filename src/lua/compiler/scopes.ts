@@ -16,6 +16,8 @@ export interface Local {
 export class FunctionScope {
   readonly outer: FunctionScope | null
   readonly line: number
+  /** Counts the chunk's functions. */
+  readonly number: number
   readonly visible: Local[] = []
   hasVarargs = false
   usesVarargs = false
@@ -24,17 +26,19 @@ export class FunctionScope {
   /** An estimate of how many values the function's stack frame holds. */
   slots = 0
 
-  constructor(outer: FunctionScope | null, line: number) {
+  constructor(outer: FunctionScope | null, line: number, number: number) {
+    this.number = number
     this.outer = outer
     this.line = line
   }
 }
 
 export class Scopes {
-  current = new FunctionScope(null, 0)
+  current = new FunctionScope(null, 0, 0)
   readonly #lexer: Lexer
   readonly #byName = new Map<string, Local[]>()
   #variables = 0
+  #functions = 0
 
   constructor(lexer: Lexer) {
     this.#lexer = lexer
@@ -72,7 +76,7 @@ export class Scopes {
 
   inFunction(line: number, compile: () => string): string {
     const outer = this.current
-    this.current = new FunctionScope(outer, line)
+    this.current = new FunctionScope(outer, line, ++this.#functions)
     const code = this.inBlock(compile)
     this.current = outer
     return code

@@ -6,6 +6,7 @@ import {COMPILED_NAME} from '../runtime/calls.ts'
 import {bind, commas, conditionOf, listOf, site, store} from './code.ts'
 import {Expressions} from './expressions.ts'
 import {Scopes} from './scopes.ts'
+import type {Changes} from './changes.ts'
 import type {Expression, Place} from './code.ts'
 import type {Lexer} from './lexer.ts'
 
@@ -23,13 +24,15 @@ export class Statements {
   readonly #scopes: Scopes
   readonly #expressions: Expressions
   readonly #isResumable: boolean
+  readonly #changes: Changes | null
 
-  /** `isResumable`: functions become generators, so that they can yield. */
-  constructor(lexer: Lexer, isResumable: boolean) {
+  /** `isResumable`: functions become generators, so that they can yield. `changes` is for a chunk to be frozen. */
+  constructor(lexer: Lexer, isResumable: boolean, changes: Changes | null) {
+    this.#changes = changes
     this.#lexer = lexer
     this.#scopes = new Scopes(lexer)
     this.#isResumable = isResumable
-    this.#expressions = new Expressions(lexer, this.#scopes, isResumable, () => this.#function([], lexer.line))
+    this.#expressions = new Expressions(lexer, this.#scopes, isResumable, changes, () => this.#function([], lexer.line))
   }
 
   /** Compiles the whole source as one function. */
@@ -77,7 +80,8 @@ export class Statements {
     const {usesVarargs, slots} = this.#scopes.current
     const warning = slots > SMALL_FRAME_STEPS_MAX ? `if(d>${LARGE_FRAMES_MAX})stack.hasLargeFrames=true;` : ''
     const head = commas(usesVarargs ? [...parameters, '...va'] : parameters)
-    const rest = `(${head}){const d=enter(chunk,${steps});let t;${warning}${code}return NO_VALUES}`
+    const prologue = this.#changes?.prologue(this.#scopes.current) ?? ''
+    const rest = `(${head}){const d=enter(chunk,${steps});let t;${warning}${prologue}${code}return NO_VALUES}`
     return this.#isResumable ? `resumable(function*${rest})` : `(function ${COMPILED_NAME}${rest})`
   }
 
@@ -151,7 +155,11 @@ export class Statements {
     while (this.#lexer.accept('.')) target = this.#expressions.field(target)
     const isMethod = this.#lexer.accept(':')
     if (isMethod) target = this.#expressions.field(target)
-    return store(target.place!, this.#function(isMethod ? ['self'] : [], line), line)
+    return this.#guard(target) + store(target.place!, this.#function(isMethod ? ['self'] : [], line), line)
+  }
+
+  #guard(target: Expression): string {
+    return this.#changes?.assigned(this.#scopes, target, this.#lexer.lastLine) ?? ''
   }
 
   /**
@@ -161,13 +169,17 @@ export class Statements {
   #assignment(start: Expression): string {
     const lexer = this.#lexer
     const scopes = this.#scopes
-    const places = [start.place ?? lexer.fail('syntax error')]
-    while (lexer.accept(',')) places.push(this.#expressions.suffixed().place ?? lexer.fail('syntax error'))
+    let code = ''
+    const placeOf = (target: Expression): Place => {
+      code += this.#guard(target)
+      return target.place ?? lexer.fail('syntax error')
+    }
+    const places = [placeOf(start)]
+    while (lexer.accept(',')) places.push(placeOf(this.#expressions.suffixed()))
     if (places.length > TARGETS_MAX) lexer.fail(`function has more than ${TARGETS_MAX} variables in assignment`, null)
     lexer.expect('=')
     const values = this.#expressions.list()
-    if (places.length === 1 && values.length === 1) return store(places[0]!, values[0]!.code, lexer.lastLine)
-    let code = ''
+    if (places.length === 1 && values.length === 1) return code + store(places[0]!, values[0]!.code, lexer.lastLine)
     const held = places.map((place): Place => {
       if (typeof place === 'string') return place
       const [object, key] = [scopes.temporary(), scopes.temporary()]

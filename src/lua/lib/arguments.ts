@@ -1,6 +1,7 @@
 /** Checks the arguments of library functions, counted from 0, with Lua's error texts. */
 import {touch} from '../runtime/budget.ts'
 import {toInt64, toNumber, toText} from '../runtime/number.ts'
+import {FROZEN, willChange} from '../runtime/frozen.ts'
 import {READONLY} from '../runtime/operators.ts'
 import {fail, operandName, raise} from '../runtime/stack.ts'
 import {Table} from '../runtime/table.ts'
@@ -65,6 +66,7 @@ export function functionAt(args: Args, i: number): LuaFunction {
 }
 
 export function writable(table: Table): Table {
+  if (table.isReadonly === FROZEN) willChange()
   return table.isReadonly ? raise(READONLY) : table
 }
 

@@ -5,6 +5,7 @@
  */
 import {concatenated, spend, touch} from './budget.ts'
 import {callable, failOnType, metamethod} from './calls.ts'
+import {FROZEN, willChange} from './frozen.ts'
 import {toNumber, toText} from './number.ts'
 import {at, fail, operandName, stack} from './stack.ts'
 import {Table} from './table.ts'
@@ -61,6 +62,7 @@ function assignInherited(start: Value, key: Value, value: Value): void {
   for (let hops = 0; hops < METATABLE_CHAIN_MAX; hops++) {
     const handler = metamethod(object, '__newindex')
     if (object instanceof Table) {
+      if (object.isReadonly === FROZEN) willChange()
       const problem = object.isReadonly ? READONLY : keyProblem(key)
       if (problem !== null) fail(problem)
       if (handler === undefined || object.get(key) !== undefined) return object.set(key, value)

@@ -4,6 +4,7 @@
  * for one call, so those are searched linearly, not hashed.
  */
 import {endSlice, spend, touch} from './budget.ts'
+import {freezing, type FROZEN} from './frozen.ts'
 import {successors} from './table-order.ts'
 
 /** A value that a script can only pass on and compare. */
@@ -40,7 +41,7 @@ export class Table {
   keys: Value[]
   values: Value[]
   metatable: Table | null = null
-  isReadonly = false
+  isReadonly: boolean | typeof FROZEN = false
   #slots: Map<Value, number> | null = null
   /** The iteration order (table-order.ts). Null until a traversal needs it, and again after a key is added. */
   #order: number[] | null = null
@@ -52,6 +53,7 @@ export class Table {
     this.keys = keys
     this.values = values
     this.#firstKeyCount = keyCount
+    freezing.now?.tables.push(this)
   }
 
   static of(fields: Readonly<Record<string, Value>>): Table {

@@ -25,9 +25,7 @@ const call = inTurn((c) => {
   const {libraries, catalog, runner} = c.engine.scripting
   c.engine.feedMonitors(c)
   const program = libraries.find(catalog.libraries, c.latin1(1))
-  const steps = runner.run(c, program, keyCountOf(c, 'ERR Bad number of keys provided'))
-  if (steps === null) libraries.unload(program)
-  else libraries.noteSteps(steps)
+  runner.run(c, program, keyCountOf(c, 'ERR Bad number of keys provided'))
 })
 
 /**

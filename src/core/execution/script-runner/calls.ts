@@ -132,6 +132,12 @@ export class Calls implements CallServer {
     this.#missesBefore = stats.keyspaceMisses
   }
 
+  /** Lets a long script that has been undone begin again. Call it while the script is suspended. */
+  restart(): void {
+    this.#hasWritten = false
+    this.#database = this.#callerDatabase
+  }
+
   /** Switches the session to the script's state, until `suspend`. */
   resume(): void {
     const {session} = this.context

@@ -1,6 +1,7 @@
 /**
  * A script that did not end within its first run (runner.ts). It runs again from its beginning, in a thread, under a
- * hold (running/hold.ts). This job executes the commands that the thread asks for.
+ * hold (running/hold.ts). This job executes the commands that the thread asks for. The functions of a kept library
+ * (script/libraries.ts) always run in this way, one at a time, in the keeper thread.
  *
  * Why a thread: generators cannot yield inside `pcall`, a metamethod, `table.sort` or `cjson.decode`, and make a loop
  * of calls 20 times slower.
@@ -30,6 +31,7 @@ const WAIT_COST = 100
 const MB = 2 ** 20
 
 export const OUT_OF_MEMORY = `ERR not enough memory: a script may take ${SCRIPT_MEMORY_BYTES_MAX / MB} MB. It was killed`
+const KEEPER_FULL = `ERR not enough memory: a function and the variables of all libraries may take ${SCRIPT_MEMORY_BYTES_MAX / MB} MB, and FUNCTION LOAD REPLACE frees those of a library. It was killed`
 const TOO_MUCH = `ERR not enough memory: the changes of a script may take ${SCRIPT_CHANGES_BYTES_MAX / MB} MB. It was killed`
 const NO_THREAD = 'TRYAGAIN the system allows no further thread, which a long script needs. The script was killed'
 const LOST_BUCKET = 'ERR the node has lost the bucket of the script. It was killed'
@@ -54,7 +56,11 @@ export class LongScript implements Job, RunningScript {
   readonly #engine: CommandPort
   readonly #command: Command
   readonly #calls: Calls
-  readonly #messages = new UncommittedMessages()
+  readonly #program: Program
+  #messages = new UncommittedMessages()
+  #isKept: boolean
+  /** The function is being undone, and then begins again in the keeper thread. */
+  #isMoving = false
   readonly #request = new Request()
   #start: Buffer | null
   #holder: Holder | null = null
@@ -76,18 +82,22 @@ export class LongScript implements Job, RunningScript {
     this.by = clientText(c.session)
     // Not `c.now`, which is frozen during a transaction.
     this.startedAt = c.effects.time
+    this.#program = program
+    const {libraries} = c.engine.scripting
+    this.#isKept = libraries.isKept(program)
     this.#engine = c.engine
     this.#command = c.command
     this.#calls = new Calls(c.engine, true)
     this.#calls.prepare(c, rights)
-    const start = {name, isFunction, keyCount, seed, proto: c.session.proto, endsAtStray: this.#calls.endsAtStray}
+    const library = program.library && {...program.library, retired: [...libraries.retired]}
+    const start = {name, library, keyCount, seed, proto: c.session.proto, endsAtStray: this.#calls.endsAtStray}
     this.#start = talk.packStart(start, source, c.request, firstKey, c.tagBytes)
   }
 
   get isIdle(): boolean {
     const {parking, host} = this.#engine
     if (this.#reply !== null || this.#holder === null) return false
-    if (this.#thread === null) return !host.scriptThreads.hasFree
+    if (this.#thread === null) return !(this.#isKept ? host.scriptThreads.isKeeperFree : host.scriptThreads.hasFree)
     if (this.#waiting !== null) return !parking.isFree(this.#waiting.bucket)
     return this.#calls.context.pending?.isIdle ?? this.#thread.isWorking
   }
@@ -99,7 +109,8 @@ export class LongScript implements Job, RunningScript {
   }
 
   kill(reason: string): void {
-    if (this.#reply !== null) return
+    if (this.#reply !== null && !this.#isMoving) return
+    this.#isMoving = false
     this.killedFor = reason
     this.#failWith(killedError(reason, this.name))
     this.#engine.host.requestWork()
@@ -133,11 +144,20 @@ export class LongScript implements Job, RunningScript {
       effects.useUndo(null)
       calls.suspend()
     }
+    if (this.isDone && this.#isMoving) this.#moveToKeeper()
     this.#grownBytes += keyspace.memory.usedBytes - usedBytes
     const bytes = Math.max(this.#grownBytes, effects.uncommitted!.bytes) + calls.undo.bytes + this.#messages.bytes
     if (bytes > SCRIPT_CHANGES_BYTES_MAX) this.kill(TOO_MUCH)
     if (this.isDone) this.#holder!.refuseWith(null)
     return left
+  }
+
+  #moveToKeeper(): void {
+    this.isDone = this.#isMoving = false
+    this.#isKept = true
+    this.#reply = this.#thread = this.#dropRecords = null
+    this.#messages = new UncommittedMessages()
+    this.#calls.restart()
   }
 
   #serve(budget: number): number {
@@ -158,10 +178,11 @@ export class LongScript implements Job, RunningScript {
   }
 
   #startThread(): ScriptThread | null {
-    const thread = (this.#thread = this.#engine.host.scriptThreads.take())
+    const {scriptThreads} = this.#engine.host
+    const thread = (this.#thread = this.#isKept ? scriptThreads.takeKeeper() : scriptThreads.take())
     if (thread === null) this.kill(NO_THREAD)
     else thread.send(talk.START, [this.#start!])
-    this.#start = null
+    if (this.#isKept || !this.isFunction) this.#start = null
     return thread
   }
 
@@ -169,7 +190,8 @@ export class LongScript implements Job, RunningScript {
     const {kind, bytes, length} = message
     const {host, stats} = this.#engine
     if (kind === talk.CALL_2 || kind === talk.CALL_3) return this.#call(message)
-    if (kind === talk.OUT_OF_MEMORY) return this.kill(OUT_OF_MEMORY)
+    if (kind === talk.OUT_OF_MEMORY) return this.kill(this.#isKept ? KEEPER_FULL : OUT_OF_MEMORY)
+    if (kind === talk.CHANGES_LIBRARY) return this.#leaveThread()
     if (kind === talk.NOT_STARTED) return this.kill(NO_THREAD)
     if (kind >= talk.RETURNED)
       return this.#end(kind, length < bytes.length ? Buffer.from(bytes.subarray(0, length)) : bytes)
@@ -182,6 +204,14 @@ export class LongScript implements Job, RunningScript {
     this.#thread!.send(talk.GO_ON, [])
   }
 
+  /** The function has tried to change the frozen variables of its library. */
+  #leaveThread(): void {
+    const refusal = this.#engine.scripting.libraries.keep(this.#program)
+    if (refusal !== null) return this.#failWith(refusal)
+    this.#isMoving = true
+    this.#conclude(Buffer.alloc(0), false)
+  }
+
   #call(message: Message): void {
     const calls = this.#calls
     const {out} = calls.context
@@ -191,8 +221,8 @@ export class LongScript implements Job, RunningScript {
     } catch (error) {
       if (error instanceof KeyFenced) return this.#failWith(error.message)
       if (!(error instanceof BucketHeld)) throw error
-      // Wait only while holding no bucket. Two holds that waited for each other's buckets would deadlock.
-      if (this.#holder!.buckets.size > 0) return this.#failWith(ERR_KEYS_IN_USE)
+      // Wait only while holding neither a bucket nor the keeper. Two holds that waited for each other would deadlock.
+      if (this.#holder!.buckets.size > 0 || this.#isKept) return this.#failWith(ERR_KEYS_IN_USE)
       this.#waiting = {call: message, bucket: error.bucket}
       return
     }

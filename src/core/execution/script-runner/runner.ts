@@ -7,6 +7,7 @@
  *   is killed, or leaves its bucket   its writes are undone, because the script did not choose where it ended
  */
 import {LimitError} from '../../../lua/runtime/budget.ts'
+import {FrozenChange} from '../../../lua/runtime/frozen.ts'
 import {ensureMeterHeadroom} from '../../../lua/runtime/stack.ts'
 import {ReplyTooLargeError} from '../../../resp/reply-writer.ts'
 import {parkOrRefuse} from '../admission/admission.ts'
@@ -19,6 +20,7 @@ import {Interpreter} from '../script/interpreter.ts'
 import {LongScript, OUT_OF_MEMORY, killedError} from './long-script.ts'
 import {RunningScripts, overTimeLimit} from '../script/running-scripts.ts'
 import {Turns} from './turns.ts'
+import type {Changes} from '../../../lua/compiler/changes.ts'
 import type {Table} from '../../../lua/runtime/table.ts'
 import type {LuaFunction} from '../../../lua/runtime/value.ts'
 import type {Context, CommandPort} from '../context.ts'
@@ -102,11 +104,11 @@ export class Runner implements ScriptRunner<Context> {
   }
 
   /** Compiles Lua code. On a syntax error it throws a Refusal whose message begins with `words`. */
-  compile(code: string, chunk: string, globals: Table, words: string): LuaFunction {
+  compile(code: string, chunk: string, globals: Table, words: string, changes?: Changes): LuaFunction {
     const {host} = this.#engine
     const beganMs = host.cpuMs()
     try {
-      return this.#interpreter.compile(code, chunk, globals, words)
+      return this.#interpreter.compile(code, chunk, globals, words, changes)
     } finally {
       this.#noteTurn(host.cpuMs() - beganMs)
     }
@@ -120,17 +122,15 @@ export class Runner implements ScriptRunner<Context> {
     this.#interpreter.beginBudget(this.#meter)
   }
 
-  /**
-   * Runs the script and answers the request. The first `keyCount` arguments after the key count are keys. Returns the
-   * number of steps taken, or null if the script continues in a thread.
-   */
-  run(c: Context, program: Program, keyCount: number): number | null {
+  /** Runs the script, or starts it in a thread. The first `keyCount` arguments after the key count are keys. */
+  run(c: Context, program: Program, keyCount: number): void {
     const rights = this.#rightsOf(c, program.flags)
-    if (rights === null) return 0
+    if (rights === null) return
     const calls = this.#calls
     const {pubsub} = c.engine
     calls.prepare(c, rights)
     const {source, isFunction} = program
+    if (isFunction && c.engine.scripting.libraries.isKept(program)) return this.#runLong(c, program, keyCount)
     if (source.length > GENERATOR_SOURCE_BYTES_MAX && !isFunction && source.includes('coroutine'))
       return this.#runLong(c, program, keyCount)
     calls.resume()
@@ -143,9 +143,8 @@ export class Runner implements ScriptRunner<Context> {
     } catch (error) {
       calls.end(false)
       pubsub.release(false)
-      if (!this.#failed(c, program, error)) return this.#runLong(c, program, keyCount)
+      if (!this.#failed(c, program, error)) this.#runLong(c, program, keyCount)
     }
-    return this.#interpreter.steps
   }
 
   /**
@@ -173,10 +172,16 @@ export class Runner implements ScriptRunner<Context> {
 
   /**
    * Handles the exception that ended a first run, which is already undone. Returns false if the script only needs more
-   * time, and may run again in a thread.
+   * time, or its library's live variables, and may run again in a thread.
    */
-  #failed(c: Context, {name}: Program, error: unknown): boolean {
+  #failed(c: Context, program: Program, error: unknown): boolean {
     const {running} = this
+    const {name} = program
+    if (error instanceof FrozenChange) {
+      const refusal = c.engine.scripting.libraries.keep(program)
+      if (refusal !== null) c.fail(refusal)
+      return refusal !== null
+    }
     if (error instanceof KeyFenced) {
       c.fail(error.message)
       return true
@@ -194,13 +199,12 @@ export class Runner implements ScriptRunner<Context> {
     return true
   }
 
-  #runLong(c: Context, program: Program, keyCount: number): null {
+  #runLong(c: Context, program: Program, keyCount: number): void {
     const script = new LongScript(c, program, FIRST_KEY, keyCount, this.#rights)
     this.#calls.uncount()
     this.running.add(script)
     c.pending = script
     // A transaction begins the hold by itself.
     if (!c.session.inTransaction) beginHold(c, [this.#calls.bucket], c.out.pos, null)
-    return null
   }
 }

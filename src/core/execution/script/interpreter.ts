@@ -14,6 +14,7 @@ import {LuaCalls, Strayed} from './lua-calls.ts'
 import {STRICT, errorText, pcall, redisLibrary} from './redis-library.ts'
 import {Refusal} from './shebang.ts'
 import {failWith, replyValue} from './to-reply.ts'
+import type {Changes} from '../../../lua/compiler/changes.ts'
 import type {Meter} from '../../../lua/runtime/budget.ts'
 import type {LuaFunction, Value} from '../../../lua/runtime/value.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -30,8 +31,6 @@ export interface Caller extends ReplySink {
 }
 
 export class Interpreter {
-  /** The number of steps that the last run took. */
-  steps = 0
   readonly #lua: Environment
   readonly #calls: LuaCalls
   /** The index of KEYS among the globals. ARGV is the next one. */
@@ -54,9 +53,9 @@ export class Interpreter {
   }
 
   /** Compiles Lua code. On a syntax error it throws a Refusal whose message begins with `words`. */
-  compile(code: string, chunk: string, globals: Table, words: string): LuaFunction {
+  compile(code: string, chunk: string, globals: Table, words: string, changes?: Changes): LuaFunction {
     try {
-      return compile(code, chunk, globals)
+      return compile(code, chunk, globals, changes)
     } catch (error) {
       throw error instanceof CompileError ? new Refusal(`${words}: ${error.message}`) : error
     }
@@ -80,10 +79,10 @@ export class Interpreter {
       const args = listOf(request, firstKey + keyCount, request.argc, 0)
       if (!program.isFunction) this.#setArguments(keys, args)
       replyValue(caller, first(program.isFunction ? program.main(keys, args) : program.main()), this.#calls.proto)
-      this.steps = endBudget()
+      endBudget()
       return true
     } catch (error) {
-      this.steps = endBudget()
+      endBudget()
       out.rewind(start)
       const value = error instanceof Strayed ? error.value : caught(error)
       const where = position(1) || position(2)

@@ -1,73 +1,62 @@
 /**
  * Loaded libraries of functions. The catalog has their sources. A node runs a library when one of its functions is
  * first called, which registers them all.
+ *
+ * A library's variables are frozen then (lua/runtime/frozen.ts), so a call can be undone, and run again in any thread
+ * or on any node. A call that tries to change them is undone too. From then on the library is *kept*: all its calls run
+ * in the node's keeper thread, which has its only live variables, and survives calls that are slow or killed.
+ *
+ * Several nodes would each have their own variables. So there such a library is refused when it is loaded, or else the
+ * call that would change them.
  */
-import {library} from '../../../lua/lib/arguments.ts'
-import {LimitError, allocate, endBudget, joinedSteps} from '../../../lua/runtime/budget.ts'
-import {toText} from '../../../lua/runtime/number.ts'
-import {caught} from '../../../lua/runtime/stack.ts'
-import {Table} from '../../../lua/runtime/table.ts'
-import {NO_VALUES} from '../../../lua/runtime/value.ts'
-import {STRICT, commonFields, refuse, errorText} from './redis-library.ts'
-import {FLAG_NAMES, NAME, NAME_RULE, Refusal, flagsOf, parseLibrary} from './shebang.ts'
-import type {LuaFunction, Value} from '../../../lua/runtime/value.ts'
-import type {StoredFunction, StoredLibrary} from '../../../record/catalog.ts'
-import type {Host} from '../host.ts'
-import type {Program, Compiler} from './program.ts'
+import {LEVEL_10} from '../../../base/feature-level.ts'
+import {LibraryLoader, type CompiledLibrary} from './library-loader.ts'
+import {Refusal, parseLibrary} from './shebang.ts'
+import type {StoredLibrary} from '../../../record/catalog.ts'
+import type {ClusterPort} from '../ports.ts'
+import type {Compiler, LoadedLibrary, Program} from './program.ts'
 
 /**
- * After this many steps of all functions, which allocate at most 200 MB, a node reloads its libraries. The old
- * instances keep their memory until V8 collects them.
+ * After loads with this many steps, which allocate at most 200 MB, a node forgets its frozen instances. The old ones
+ * keep their memory until V8 collects them.
  */
-const LIBRARY_STEPS_MAX = 25_000_000
-
-interface Registered extends StoredFunction {
-  readonly main: LuaFunction
-}
+const LOAD_STEPS_MAX = 25_000_000
+const NAME_CHARS_MAX = 100
+const WAY_OUT =
+  'but each node of a cluster would have its own variables. Keep such state in a key. If it is only a cache, allow it with: CONFIG SET function-variables per-node'
 
 export class Libraries {
-  readonly #runner: Compiler
-  /**
-   * The libraries' global table is empty. Its metatable leads to a few names while a library loads, and to the scripts'
-   * globals afterwards.
-   */
-  readonly #globals = library({})
-  readonly #whileLoading: Table
-  readonly #whileCalled: Table
-  /** The functions that the loading library has registered. Null while no library is loading. */
-  #registered: Map<string, Registered> | null = null
+  readonly #engine: ClusterPort
+  readonly #loader: LibraryLoader
   #known: readonly StoredLibrary[] = []
   /** The libraries, keyed by the lower-case names of their functions. */
   #byFunction = new Map<string, StoredLibrary>()
-  readonly #chunks = new WeakMap<StoredLibrary, LuaFunction>()
+  readonly #compiled = new WeakMap<StoredLibrary, CompiledLibrary & {readonly library: LoadedLibrary}>()
   #programs = new WeakMap<StoredLibrary, ReadonlyMap<string, Program>>()
-  #steps = 0
+  #lastId = 0
+  readonly #kept = new Set<LoadedLibrary>()
+  /** The ids of the kept libraries that have been deleted or replaced, by name. The keeper frees their variables. */
+  readonly retired = new Map<string, number>()
 
-  constructor(runner: Compiler, host: Pick<Host, 'log'>) {
-    this.#runner = runner
-    const redis = library({...commonFields(host), register_function: (...args) => this.#register(args)})
-    const few = library({redis, server: redis})
-    redis.metatable = few.metatable = STRICT
-    this.#whileLoading = library({__index: few})
-    this.#whileCalled = library({__index: runner.globals})
+  constructor(runner: Compiler, engine: ClusterPort) {
+    this.#engine = engine
+    this.#loader = new LibraryLoader(runner, engine.host)
   }
 
   /** Loads the source, and returns the library as the catalog will store it. May throw a Refusal. */
   examine(source: string): StoredLibrary {
-    const registered = this.#load(this.#compile(source))
-    if (registered.length === 0) throw new Refusal('ERR No functions registered')
-    const functions = registered.map(({name, description, flags}) => ({name, description, flags}))
+    const {functions, change} = this.#loader.load(this.#loader.compile(source, true))
+    if (functions.length === 0) throw new Refusal('ERR No functions registered')
+    if (change !== undefined && !this.#mayKeep)
+      throw new Refusal(
+        `ERR line ${change.line} changes the library's variable ${change.name.slice(0, NAME_CHARS_MAX)}, ${WAY_OUT}`,
+      )
     return {name: parseLibrary(source).name, source, functions}
   }
 
   /** Finds a function by name, and loads its library if necessary. Throws a Refusal if there is no such function. */
   find(libraries: readonly StoredLibrary[], name: string): Program {
-    if (libraries !== this.#known) {
-      this.#known = libraries
-      this.#byFunction = new Map(
-        libraries.flatMap((one) => one.functions.map((own) => [own.name.toLowerCase(), one] as const)),
-      )
-    }
+    this.follow(libraries)
     const key = name.toLowerCase()
     const stored = this.#byFunction.get(key)
     const program = stored && (this.#programs.get(stored) ?? this.#instantiate(stored)).get(key)
@@ -75,108 +64,54 @@ export class Libraries {
     return program
   }
 
-  /**
-   * Counts steps, and has all libraries reloaded after too many. Functions can keep what they allocate in their
-   * library's locals, so the steps bound that memory.
-   */
-  noteSteps(steps: number): void {
-    if ((this.#steps += steps + joinedSteps()) < LIBRARY_STEPS_MAX) return
-    this.#steps = 0
-    this.#programs = new WeakMap()
+  /** Takes note of the catalog's libraries. */
+  follow(libraries: readonly StoredLibrary[]): void {
+    if (libraries === this.#known) return
+    this.#known = libraries
+    this.#byFunction = new Map(
+      libraries.flatMap((one) => one.functions.map((own) => [own.name.toLowerCase(), one] as const)),
+    )
+    const live = new Set(libraries.map((one) => this.#compiled.get(one)?.library))
+    for (const library of this.#kept.difference(live)) {
+      this.#kept.delete(library)
+      this.retired.set(library.name, Math.max(library.id, this.retired.get(library.name) ?? 0))
+    }
+    if (this.#kept.size > 0 || this.retired.size === 0) return
+    this.retired.clear()
+    this.#engine.host.scriptThreads.endKeeper()
   }
 
-  /** Has the function's library reloaded. Undoing a first run does not undo its changes to the library's locals. */
-  unload({name}: Program): void {
-    this.#programs.delete(this.#byFunction.get(name.toLowerCase())!)
+  /** True if the program must run in the keeper thread. */
+  isKept({library}: Program): boolean {
+    return this.#kept.size > 0 && library !== undefined && this.#kept.has(library) && this.#mayKeep
+  }
+
+  /** Called when a function has tried to change its library's variables. Returns the error if it may not. */
+  keep({library, name}: Program): string | null {
+    if (!this.#mayKeep) return `ERR the function ${name} changes the variables of its library, ${WAY_OUT}`
+    this.#kept.add(library!)
+    return null
+  }
+
+  /** Below LEVEL_10, some nodes would not refuse, so none does. */
+  get #mayKeep(): boolean {
+    const {cluster, functionVariables} = this.#engine
+    if (cluster === null || functionVariables === 'per-node' || cluster.map.level < LEVEL_10) return true
+    return cluster.map.members.filter((member) => member?.isVoterOnly === false).length <= 1
   }
 
   #instantiate(stored: StoredLibrary): ReadonlyMap<string, Program> {
-    if (!this.#chunks.has(stored)) this.#chunks.set(stored, this.#compile(stored.source))
-    const programs = new Map<string, Program>()
-    for (const {name, flags, main} of this.#load(this.#chunks.get(stored)!)) {
-      programs.set(name.toLowerCase(), {name, source: stored.source, flags: flagsOf(flags), main, isFunction: true})
+    if (this.#loader.steps >= LOAD_STEPS_MAX) {
+      this.#loader.steps = 0
+      this.#programs = new WeakMap()
     }
+    const compiled = this.#compiled.getOrInsertComputed(stored, () => ({
+      ...this.#loader.compile(stored.source, true),
+      library: {name: stored.name, id: ++this.#lastId},
+    }))
+    const {library} = compiled
+    const programs = new Map([...this.#loader.load(compiled).programs].map(([key, one]) => [key, {...one, library}]))
     this.#programs.set(stored, programs)
     return programs
   }
-
-  #compile(source: string): LuaFunction {
-    return this.#runner.compile(
-      parseLibrary(source).code,
-      'user_function',
-      this.#globals,
-      'ERR Error compiling function',
-    )
-  }
-
-  #load(chunk: LuaFunction): Registered[] {
-    const registered = (this.#registered = new Map<string, Registered>())
-    this.#globals.metatable = this.#whileLoading
-    this.#runner.beginBudget()
-    try {
-      chunk()
-    } catch (error) {
-      this.noteSteps(endBudget())
-      const text = error instanceof LimitError ? 'ERR FUNCTION LOAD timeout' : errorText(caught(error))
-      throw new Refusal(`ERR Error registering functions: ${text}`)
-    } finally {
-      this.#registered = null
-      this.#globals.metatable = this.#whileCalled
-    }
-    this.noteSteps(endBudget())
-    return [...registered.values()]
-  }
-
-  #register(args: readonly Value[]): Value[] {
-    const registered = this.#registered ?? refuse('redis.register_function can only be called on FUNCTION LOAD command')
-    if (args.length < 1 || args.length > 2) refuse('wrong number of arguments to redis.register_function')
-    const one = args.length === 1 ? byFields(args[0]) : byPosition(args)
-    allocate(one.name.length + (one.description?.length ?? 0))
-    if (!NAME.test(one.name)) refuse(NAME_RULE)
-    if (registered.has(one.name.toLowerCase())) refuse('Function already exists in the library')
-    registered.set(one.name.toLowerCase(), one)
-    return NO_VALUES
-  }
-}
-
-function byPosition([given, main]: readonly Value[]): Registered {
-  const name = toText(given) ?? refuse('first argument to redis.register_function must be a string')
-  if (typeof main !== 'function') refuse('second argument to redis.register_function must be a function')
-  return {name, main, description: null, flags: []}
-}
-
-function byFields(fields: Value): Registered {
-  if (!(fields instanceof Table)) {
-    refuse(
-      'calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).',
-    )
-  }
-  const found: {-readonly [Field in keyof Registered]?: Registered[Field]} = {}
-  fields.forEach((key, value) => {
-    const field =
-      toText(key)?.toLowerCase() ?? refuse('named argument key given to redis.register_function is not a string')
-    const mustBe = (type: string): never =>
-      refuse(`${field} argument given to redis.register_function must be a ${type}`)
-    if (field === 'function_name') found.name = toText(value) ?? mustBe('string')
-    else if (field === 'description') found.description = toText(value) ?? mustBe('string')
-    else if (field === 'callback') found.main = typeof value === 'function' ? value : mustBe('function')
-    else if (field === 'flags') found.flags = flagsIn(value)
-    else refuse('unknown argument given to redis.register_function')
-  })
-  return {
-    name: found.name ?? refuse('redis.register_function must get a function name argument'),
-    main: found.main ?? refuse('redis.register_function must get a callback argument'),
-    description: found.description ?? null,
-    flags: found.flags ?? [],
-  }
-}
-
-function flagsIn(list: Value): string[] {
-  if (!(list instanceof Table))
-    refuse('flags argument to redis.register_function must be a table representing function flags')
-  const names = new Set<string>()
-  list.forEach((_key, value) =>
-    names.add(FLAG_NAMES.find((name) => name === toText(value)?.toLowerCase()) ?? refuse('unknown flag given')),
-  )
-  return FLAG_NAMES.filter((name) => names.has(name))
 }

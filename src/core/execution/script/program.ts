@@ -1,10 +1,17 @@
 /** A compiled script or function, and the interface of runner.ts, which compiles and runs it. */
 import {parseScript} from './shebang.ts'
+import type {Changes} from '../../../lua/compiler/changes.ts'
 import type {LuaFunction} from '../../../lua/runtime/value.ts'
 import type {RunningScripts} from './running-scripts.ts'
 import type {ScriptFlags} from './shebang.ts'
 import type {Table} from '../../../lua/runtime/table.ts'
 import type {Session} from '../session/session.ts'
+
+/** One FUNCTION LOAD. A later one has a higher id. */
+export interface LoadedLibrary {
+  readonly name: string
+  readonly id: number
+}
 
 export interface Program {
   /** A script's SHA-1, or a function's name. */
@@ -15,11 +22,13 @@ export interface Program {
   readonly main: LuaFunction
   /** A function gets its keys and arguments as parameters, and a script as globals. */
   readonly isFunction: boolean
+  /** For a function, on the node's main thread. */
+  readonly library?: LoadedLibrary
 }
 
 export interface Compiler {
   readonly globals: Table
-  compile(code: string, chunk: string, globals: Table, words: string): LuaFunction
+  compile(code: string, chunk: string, globals: Table, words: string, changes?: Changes): LuaFunction
   beginBudget(): void
 }
 
@@ -40,5 +49,5 @@ export interface ScriptRunner<Caller> extends Compiler {
     forget(session: Session): void
     work(): boolean
   }
-  run(caller: Caller, program: Program, keyCount: number): number | null
+  run(caller: Caller, program: Program, keyCount: number): void
 }

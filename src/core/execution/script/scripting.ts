@@ -45,7 +45,7 @@ export class Scripting<Caller> {
   constructor(engine: ClusterPort, runner: ScriptRunner<Caller>) {
     this.#engine = engine
     this.runner = runner
-    this.libraries = new Libraries(this.runner, engine.host)
+    this.libraries = new Libraries(this.runner, engine)
   }
 
   get catalog(): Catalog {
@@ -113,6 +113,7 @@ export class Scripting<Caller> {
   /** `now`: Unix ms. */
   tick(now: number): void {
     this.runner.running.tick(now)
+    this.libraries.follow(this.catalog.libraries)
     const {cluster} = this.#engine
     if (
       this.#unshared.size === 0 ||

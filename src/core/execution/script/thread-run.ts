@@ -3,10 +3,11 @@
  * (thread-talk.ts).
  */
 import {LimitError} from '../../../lua/runtime/budget.ts'
+import {FrozenChange} from '../../../lua/runtime/frozen.ts'
 import {ensureMeterHeadroom} from '../../../lua/runtime/stack.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
 import {Interpreter} from './interpreter.ts'
-import {Libraries} from './libraries.ts'
+import {LibraryLoader, type Instance} from './library-loader.ts'
 import {scriptProgram} from './program.ts'
 import {Refusal} from './shebang.ts'
 import * as talk from './thread-talk.ts'
@@ -14,7 +15,7 @@ import type {Request} from '../../../resp/request.ts'
 import type {Host} from '../host.ts'
 import type {Caller} from './interpreter.ts'
 import type {CallServer} from './lua-calls.ts'
-import type {Compiler, Program} from './program.ts'
+import type {Compiler} from './program.ts'
 import type {Message} from '../script-threads.ts'
 
 const FIRST_KEY = 2
@@ -27,54 +28,90 @@ export interface ThreadPort extends Pick<Host, 'cpuMs'> {
   meter(steps: number, comingBytes: number): void
 }
 
-/** Returns the last message for the engine. */
-export function runInThread(message: Message, port: ThreadPort): readonly [kind: number, bytes: Buffer] {
-  // Copy the message, because later answers overwrite its buffer.
-  const request = talk.unpackRequest({...message, bytes: Buffer.from(message.bytes.subarray(0, message.length))})
-  const text = (i: number): string => request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
-  const start = JSON.parse(text(0)) as talk.Start
-  const engine = new RemoteEngine(port, request, start.endsAtStray)
-  const interpreter = new Interpreter(engine, engine, start.seed)
-  const compiler: Compiler = {
-    globals: interpreter.globals,
-    compile: (...args) => interpreter.compile(...args),
-    beginBudget: () => interpreter.beginBudget(engine.meter),
-  }
-  engine.out.proto = start.proto
-  try {
-    const program = programOf(start, text(1), compiler, engine)
-    compiler.beginBudget()
-    const isKept = interpreter.run(engine, program, FIRST_KEY, start.keyCount)
-    return [!isKept ? talk.STRAYED : engine.hasFailed ? talk.FAILED : talk.RETURNED, engine.out.take()]
-  } catch (error) {
-    // V8 has limits of its own for strings, maps and buffers.
-    if (error instanceof LimitError || error instanceof ReplyTooLargeError || error instanceof RangeError)
-      return [talk.OUT_OF_MEMORY, Buffer.alloc(0)]
-    if (!(error instanceof Refusal)) throw error
-    engine.fail(error.message)
-    return [talk.FAILED, engine.out.take()]
-  }
-}
+/** An interpreter in a thread. The keeper has one for all its life, and other threads have one for each script. */
+export class ThreadRun {
+  readonly #engine = new RemoteEngine()
+  readonly #isKeeper: boolean
+  /** The keeper's libraries, by name. */
+  readonly #kept = new Map<string, {readonly id: number; readonly programs: Instance['programs']}>()
+  #lua: {readonly interpreter: Interpreter; readonly compiler: Compiler; readonly loader: LibraryLoader} | null = null
 
-function programOf({name, isFunction}: talk.Start, source: string, compiler: Compiler, host: RemoteEngine): Program {
-  if (!isFunction) return scriptProgram(compiler, name, source)
-  const library = {name: '', source, functions: [{name, description: null, flags: []}]}
-  return new Libraries(compiler, host).find([library], name)
+  constructor(isKeeper: boolean) {
+    this.#isKeeper = isKeeper
+  }
+
+  /** Returns the last message for the engine. */
+  run(message: Message, port: ThreadPort): readonly [kind: number, bytes: Buffer] {
+    // Copy the message, because later answers overwrite its buffer.
+    const request = talk.unpackRequest({...message, bytes: Buffer.from(message.bytes.subarray(0, message.length))})
+    const text = (i: number): string =>
+      request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
+    const start = JSON.parse(text(0)) as talk.Start
+    const engine = this.#engine
+    engine.begin(port, request, start)
+    const {interpreter, compiler, loader} = (this.#lua ??= this.#makeLua(start.seed))
+    try {
+      const program = start.library
+        ? this.#programsOf(start.library, () => text(1), loader).get(start.name.toLowerCase())!
+        : scriptProgram(compiler, start.name, text(1))
+      // Small calls can fill the keeper's memory too, and they end before the meter looks at it.
+      if (this.#isKeeper) port.meter(0, 1)
+      compiler.beginBudget()
+      const isKept = interpreter.run(engine, program, FIRST_KEY, start.keyCount)
+      return [!isKept ? talk.STRAYED : engine.hasFailed ? talk.FAILED : talk.RETURNED, engine.out.take()]
+    } catch (error) {
+      if (error instanceof FrozenChange) return [talk.CHANGES_LIBRARY, Buffer.alloc(0)]
+      // V8 has limits of its own for strings, maps and buffers.
+      if (error instanceof LimitError || error instanceof ReplyTooLargeError || error instanceof RangeError)
+        return [talk.OUT_OF_MEMORY, Buffer.alloc(0)]
+      if (!(error instanceof Refusal)) throw error
+      engine.fail(error.message)
+      return [talk.FAILED, engine.out.take()]
+    }
+  }
+
+  #makeLua(seed: number): {interpreter: Interpreter; compiler: Compiler; loader: LibraryLoader} {
+    const engine = this.#engine
+    const interpreter = new Interpreter(engine, engine, seed)
+    const compiler: Compiler = {
+      globals: interpreter.globals,
+      compile: (...args) => interpreter.compile(...args),
+      beginBudget: () => interpreter.beginBudget(engine.meter),
+    }
+    return {interpreter, compiler, loader: new LibraryLoader(compiler, engine)}
+  }
+
+  #programsOf(
+    {name, id, retired}: NonNullable<talk.Start['library']>,
+    source: () => string,
+    loader: LibraryLoader,
+  ): Instance['programs'] {
+    for (const [other, last] of retired) if ((this.#kept.get(other)?.id ?? Infinity) <= last) this.#kept.delete(other)
+    const kept = this.#kept.get(name)
+    if (kept?.id === id) return kept.programs
+    const {programs} = loader.load(loader.compile(source(), !this.#isKeeper))
+    // A call that has waited since before its library was replaced must not displace the new one.
+    if (id > (kept?.id ?? 0)) this.#kept.set(name, {id, programs})
+    return programs
+  }
 }
 
 class RemoteEngine implements CallServer, Caller {
-  readonly out = new ReplyWriter()
   readonly tagBytes = 0
-  readonly request: Request
-  readonly endsAtStray: boolean
+  readonly out = new ReplyWriter()
+  request!: Request
+  endsAtStray = false
   hasStrayed = false
   hasFailed = false
-  readonly #port: ThreadPort
+  #port!: ThreadPort
 
-  constructor(port: ThreadPort, request: Request, endsAtStray: boolean) {
-    this.endsAtStray = endsAtStray
+  begin(port: ThreadPort, request: Request, {endsAtStray, proto}: talk.Start): void {
     this.#port = port
     this.request = request
+    this.endsAtStray = endsAtStray
+    this.hasStrayed = this.hasFailed = false
+    this.out.clear()
+    this.out.proto = proto
   }
 
   readonly meter = (steps: number, comingBytes: number): void => {

@@ -5,6 +5,7 @@
 import {tagPrefix} from '../../../base/database-tag.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {Request} from '../../../resp/request.ts'
+import type {LoadedLibrary} from './program.ts'
 import type {Message} from '../script-threads.ts'
 
 /**
@@ -29,7 +30,7 @@ export const CALL_3 = 7
 export const CHECK = 8
 /**
  * From the thread. LOG has `[level, text]` in JSON for the node's log. COUNT_ERROR has an error for INFO to count.
- * PAUSE is empty, and lets a simulated node run.
+ * PAUSE is empty. It lets a simulated node run, and stops the keeper's killed function.
  */
 export const LOG = 9
 export const COUNT_ERROR = 10
@@ -45,11 +46,14 @@ export const STRAYED = 14
 export const OUT_OF_MEMORY = 15
 /** From the host, if the system could not start the thread. */
 export const NOT_STARTED = 16
+/** From the thread, if a function has tried to change its frozen library. */
+export const CHANGES_LIBRARY = 17
 
 export interface Start {
   /** The script's SHA-1, or the function's name. */
   readonly name: string
-  readonly isFunction: boolean
+  /** For a function. `retired`: the names and ids of the libraries that the keeper can free. */
+  readonly library?: (LoadedLibrary & {readonly retired: readonly (readonly [string, number])[]}) | undefined
   readonly keyCount: number
   readonly proto: 2 | 3
   readonly endsAtStray: boolean

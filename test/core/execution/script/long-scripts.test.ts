@@ -140,16 +140,6 @@ describe('after busy-reply-threshold', () => {
   })
 })
 
-test('the first run of a function leaves nothing in the locals of its library', () => {
-  const body = `n = n + 1 if args[1] then ${SLOW} end return n`
-  subject.run(
-    'FUNCTION',
-    'LOAD',
-    `#!lua name=l\nlocal n = 0 redis.register_function('f', function(_, args) ${body} end)`,
-  )
-  expect([subject.run('FCALL', 'f', 0, 'slow'), subject.run('FCALL', 'f', 0)]).toEqual([1, 1])
-})
-
 test('of ten endless loops some wait for a thread, and one SCRIPT KILL ends all', () => {
   const clients = Array.from({length: 10}, (_, i) => subject.begin('EVAL', WRITE + LOOP, 1, `k${i}`))
   subject.work(100)

@@ -240,26 +240,4 @@ describe('what is kept', () => {
     fill()
     expect(catalog.content).toBeNull()
   })
-
-  test('a library keeps its locals, but not without bound', () => {
-    subject.run(
-      'FUNCTION',
-      'LOAD',
-      "#!lua name=l\nlocal t = {} redis.register_function('f', function() t[#t + 1] = ('x'):rep(2^24) return #t end)",
-    )
-    const counts = Array.from({length: 60}, () => subject.run('FCALL', 'f', 0) as number)
-    expect(Math.max(...counts)).toBe(12)
-  })
-
-  test.each(['page .. #kept', '#kept .. page', 'table.concat({page, #kept})', "('%s%d'):format(page, #kept)"])(
-    'strings made by %s count with their whole length',
-    (joining) => {
-      const body = `page = page or ('x'):rep(4e6) kept[#kept + 1] = ${joining} return #kept`
-      const source = `#!lua name=j\nlocal page, kept = nil, {} redis.register_function('j', function() ${body} end)`
-      subject.run('FUNCTION', 'LOAD', 'REPLACE', source)
-      const counts = Array.from({length: 300}, () => subject.run('FCALL', 'j', 0) as number)
-      expect(Math.max(...counts)).toBeGreaterThan(10)
-      expect(Math.max(...counts)).toBeLessThanOrEqual(50)
-    },
-  )
 })

@@ -154,6 +154,7 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'group-commit': yesOrNo((c) => c.engine, 'hasGroupCommit'),
   'on-unknown-outcome': oneOf((c) => c.engine.databases, 'onUnknownOutcome', ['error', 'close']),
   'spread-transactions': oneOf((c) => c.engine.databases, 'spreadTransactions', ['refuse', 'split']),
+  'function-variables': oneOf((c) => c.engine, 'functionVariables', ['one-node', 'per-node']),
   ...flagged('minReplicas', (engine) => engine, 'minReplicas'),
   requirepass: PASSWORD,
   'acl-pubsub-default': yesOrNo((c) => c.engine.users, 'grantsChannels', ['allchannels', 'resetchannels']),
