@@ -1,6 +1,6 @@
 /**
- * Whose key is this? The stored name `{7}:cart` may be the key `:cart` of database 7, or a cluster client's key with the
- * hash tag 7. Whatever deletes, splits or renames keys by database asks here.
+ * Whose key is this? The stored name `{7}:cart` may be the key `:cart` of database 7, or a cluster client's key with
+ * the hash tag 7. Whatever deletes, splits or renames keys by database asks here.
  *
  * From LEVEL_10 on, a cluster records for each tag which kinds of client have used it. That record decides. Without
  * one, a tag belongs to its database if clients can select that database.

@@ -158,8 +158,7 @@ export class Cluster {
       refused: (reason) => host.event('join-refused', {reason}),
     })
     this.logDuty = this.recorder && new LogDuty({...shared, self, recorder: this.recorder})
-    const databaseCount = (): number => engine.databases.count
-    this.catalogDuty = new CatalogDuty({...shared, databaseCount, recorder: this.recorder, journal: this.journal})
+    this.catalogDuty = new CatalogDuty({...shared, engine, recorder: this.recorder, journal: this.journal})
     // Raft starts from the state on disk. If that has a snapshot, its constructor calls `#restore` at once.
     this.raft = this.#makeRaft(options)
     this.#injectBugs(injectedBugs)

@@ -148,8 +148,8 @@ export class UndoPicker implements Aftermath {
   }
 
   /**
-   * Takes a record of the flush's own group. The flush is a CLEAR, or one DELETE for each key. The rest of a transaction
-   * or script may follow.
+   * Takes a record of the flush's own group. The flush is a CLEAR, or one DELETE for each key. The rest of a
+   * transaction or script may follow.
    */
   #takeOfFlush(group: Group, i: number, cut: Cut): void {
     if (!reaches(cut, group.epoch[i]!, group.seq[i]!)) return

@@ -5,8 +5,9 @@
  *   -> send the replies (clients/turn.ts)
  *
  * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. If the log
- * cannot be written at once, the replies and acknowledgements that depend on it wait for a later turn. Packets wait for this callback so that a turn can limit how many bytes of them it applies. With `--fsync always` they do not
- * wait: the log then syncs them in the thread pool, and the loop goes on.
+ * cannot be written at once, the replies and acknowledgements that depend on it wait for a later turn. Packets wait for
+ * this callback so that a turn can limit how many bytes of them it applies. With `--fsync always` they do not wait: the
+ * log then syncs them in the thread pool, and the loop goes on.
  *
  * Published messages do not wait either, as long as the turn's limit allows. Otherwise a SUBSCRIBE or UNSUBSCRIBE that
  * is read after a message would run before it.

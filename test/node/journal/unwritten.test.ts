@@ -1,4 +1,6 @@
-/** With the default fsync mode, a reply waits until its change is in the journal's file, so that a kill loses nothing. */
+/**
+ * With the default fsync mode, a reply waits until its change is in the journal's file, so that a kill loses nothing.
+ */
 import {expect, onTestFinished, test, vi} from 'vitest'
 import {nodeLogFileSystem} from '../../../src/datalog/log-fs.ts'
 import {LARGE_BODY_BYTES} from '../../../src/record/log-entry.ts'

@@ -27,7 +27,7 @@ interface CatalogOwner {
   now(): number
   linkOf(index: number): Link | null
   requestWork(): void
-  databaseCount(): number
+  readonly engine: {readonly databases: {readonly count: number}}
   readonly recorder: Recorder | null
   readonly journal: Journal | null
 }
@@ -112,7 +112,7 @@ export class CatalogDuty {
       ...(indexes.length > 0 && {indexes}),
       ...(tagUsers !== NO_TAG_USERS && {tagUsers}),
       version,
-      config: recordedConfig(map, recorder ? undefined : this.#c.databaseCount()),
+      config: recordedConfig(map, recorder ? undefined : this.#c.engine.databases.count),
     }
     log.note(encodeCatalog(this.#logged))
   }

@@ -190,7 +190,10 @@ export class Catalog {
   migration: Migration | null
   /** The restore in progress, or null. Each change replaces the object. */
   restore: Restore | null
-  /** Counts the catalog's changes, except those of scripts, pins and `tagUsers`. An entry applies only if it names this version. */
+  /**
+   * Counts the catalog's changes, except those of scripts, pins and `tagUsers`. An entry applies only if it names this
+   * version.
+   */
   version: number
   tokens: readonly string[]
   /** The SHA-1s of the scripts that were added by EVAL. They are evicted before those from SCRIPT LOAD. */

@@ -1,4 +1,6 @@
-/** The turns whose replies wait for this node's journal: for its sync under `--fsync always`, otherwise for its write. */
+/**
+ * The turns whose replies wait for this node's journal: for its sync under `--fsync always`, otherwise for its write.
+ */
 
 export class AwaitedTurns {
   /** The waiting turns, oldest first. `mark` is the number of the turn's last journal entry. */

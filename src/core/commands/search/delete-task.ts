@@ -34,7 +34,6 @@ export function deleteTask(engine: CommandPort, {keys, stored}: Upkeep, onDone?:
       return {total, rows: [logs]}
     },
     // The command replies when the definition is gone too.
-    // eslint-disable-next-line require-yield -- there is nothing to write
     *answer(parts) {
       onDone?.({keys: totalOf(parts), isLogged: hasCommonLog(parts.map(({rows}) => (rows[0] ?? []) as number[]))})
     },

@@ -1,4 +1,7 @@
-/** Reports FLUSHDB, FLUSHALL and FT.DROPINDEX DD. Each event leads `kv restore` to the flush's first record in each bucket. */
+/**
+ * Reports FLUSHDB, FLUSHALL and FT.DROPINDEX DD. Each event leads `kv restore` to the flush's first record in each
+ * bucket.
+ */
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 import {NO_TAG, tagBucket} from '../../../base/database-tag.ts'
 import {LEVEL_10} from '../../../base/feature-level.ts'

@@ -252,7 +252,9 @@ export class Effects extends BatchFeed {
     this.endGroup()
   }
 
-  /** Empties every bucket for which `isOurs` is true, but keeps the receipt keys. The caller must notify the watches. */
+  /**
+   * Empties every bucket for which `isOurs` is true, but keeps the receipt keys. The caller must notify the watches.
+   */
   clearAll(isOurs: (bucket: number) => boolean, flushId?: string): void {
     const {keyspace} = this
     for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
