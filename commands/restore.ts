@@ -89,8 +89,7 @@ export default class Restore extends BaseCommand {
       description: 'Like --before-event, but for any change that kv log tail shows.',
     }),
     'accept-loss': Flags.boolean({
-      description:
-        'Go on if the files lack buckets, which stay empty. For --undo: if the log may lack later deletions.',
+      description: 'Go on if the files lack buckets, which stay empty, or if a data log has missed changes.',
     }),
     'allow-open': Flags.boolean({description: 'Restore protected data into a cluster that needs no password.'}),
     'dry-run': Flags.boolean({description: 'Check the file and the cluster, and write no key.'}),

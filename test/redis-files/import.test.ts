@@ -190,6 +190,11 @@ describe('nothing is written', () => {
     expect((await refusalOf({load: [saved(good)], maxMemoryBytes: 1e6})).message).toContain('does not fit --max-memory')
   })
 
+  test('files that have the same keys, by --load', async () => {
+    const load = [saved(good), saved(good)]
+    expect((await refusalOf({load})).message).toContain('more than once')
+  })
+
   test('unless the rest is asked for', async () => {
     const path = saved(array)
     expect(await refusalOf({load: [path]})).toMatchObject({code: 'E_UNSUPPORTED'})

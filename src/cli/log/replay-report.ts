@@ -62,7 +62,7 @@ export function replayRemarks({summary, refused, leftOut, verified, swapped, evi
     if (list.length > 0) remarks.push(`${formatCount(list.length)} buckets ${words}: ${formatBuckets(list)}`)
   }
   ofBuckets(unknown, 'have no complete snapshot at that point of the log, so their data is unknown')
-  ofBuckets(unfinished, 'are older than that point: a newer snapshot of them was never finished')
+  ofBuckets(unfinished, 'may be older than that point, because the log has missed some of their changes')
   ofBuckets(gaps, 'lack records that are damaged or missing')
   const named = ({count, names}: Named, words: string): void => {
     if (count === 0) return

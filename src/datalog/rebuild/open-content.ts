@@ -17,6 +17,7 @@ import {outlineLog} from './outline.ts'
 import {ownFile, rebuildFile, surveyFile, type FileKind, type FileReader, type Survey} from './rebuild-file.ts'
 import {redisFile, type RedisOptions} from './redis-file.ts'
 import {rebuildLog, requireContent, summaryOf, type Rebuilt, type RebuildOptions} from './rebuild.ts'
+import {withBypass} from './with-bypass.ts'
 
 /** In a data dir: the folder of the node's own log. */
 export const LOG_FOLDER = 'log'
@@ -107,7 +108,7 @@ function onlyStale(path: string): KvError {
 
 async function openLog(path: string): Promise<Content> {
   const stale = (await readStaleNote(path))?.buckets ?? []
-  const reader = await openLogReader(path)
+  const reader = await withBypass(await openLogReader(path), path, nodeLogFileSystem)
   const {clusterId, nodeId} = reader.identity
   return {
     path,

@@ -8,8 +8,8 @@
  *
  * The content stops where the next snapshot begins, even if that one was never finished. Later records follow a state
  * that the log does not have, and mixing them with earlier ones would give a state that never existed. Such a bucket is
- * `unfinished`: consistent, but older than the log's end. Each record is checked against the previous position, so that
- * no gap goes unnoticed.
+ * `unfinished`: consistent, but older than the log's end. So is a bucket that has changed in a gap of the log, if the
+ * wanted time lies in that gap. Each record is checked against the previous position, so that no gap goes unnoticed.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {
@@ -33,10 +33,12 @@ import type {LoggedEntry, LogPlace} from '../types.ts'
 
 /** An entry number that means "not in this log" or "continues to the end". */
 export const NEVER = Infinity
+/** After a gap, the changes of one master may arrive this long before the first snapshots of another. */
+const REJOIN_MS = 5_000
 
 /**
  * A bucket's state in an outline. Unknown: the log has no complete snapshot of it. Whole: the log has one. Unfinished:
- * the log has one, but a newer snapshot was begun and not finished.
+ * the log has one, but has missed later changes.
  */
 export const BUCKET_UNKNOWN = 0
 export const BUCKET_WHOLE = 1
@@ -86,6 +88,12 @@ export class LogOutline {
   readonly #isPending = new Uint8Array(BUCKET_COUNT)
   /** The last SNAPSHOT_BEGIN was that of a renewal. */
   readonly #isRenewed = new Uint8Array(BUCKET_COUNT)
+  /** The bucket has a change after `until`, so the log has missed none before that time. */
+  readonly #hasPassedUntil = new Uint8Array(BUCKET_COUNT)
+  /** Unix ms of the first entry after `until` that came from a master. */
+  #firstLateTime = NEVER
+  /** Undefined until the log resumes after a gap, later than `until`. */
+  #isUntilInGap: boolean | undefined
 
   constructor(options: OutlineOptions = {}) {
     this.#options = options
@@ -106,6 +114,7 @@ export class LogOutline {
   /** Takes the next entry. Errors: E_LOG_DAMAGED. */
   take(entry: LoggedEntry): void {
     if (this.end?.segment !== entry.segment) this.segments.push({segment: entry.segment, entry: this.entries})
+    if (entry.kind !== LOG_NOTE && this.#isLate(entry)) this.#firstLateTime = Math.min(this.#firstLateTime, entry.time)
     this.#takeContent(entry)
     this.entries++
     this.end = {segment: entry.segment, offset: entry.offset}
@@ -150,9 +159,11 @@ export class LogOutline {
 
   #takeRecords(entry: LoggedEntry, group: Group): void {
     const positions = this.#positions
+    const isLate = group.time > (this.#options.until ?? NEVER)
     this.records += group.count
     for (let i = 0; i < group.count; i++) {
       const bucket = group.bucket[i]!
+      if (isLate) this.#hasPassedUntil[bucket] = 1
       if (positions.record(bucket, group.epoch[i]!, group.firstSeq[i]!, group.seq[i])) {
         this.#goTo(bucket)
         continue
@@ -189,6 +200,7 @@ export class LogOutline {
       const {bucket} = line
       // The line belongs to a snapshot whose segment has been removed.
       if (entry.kind !== LOG_SNAPSHOT_BEGIN && this.#positions.state[bucket] === LOG_NONE) continue
+      if (entry.kind === LOG_SNAPSHOT_BEGIN && this.#isLate(entry)) this.#noteLateSnapshot(entry, line)
       if (!this.#follows(entry.kind, line)) {
         this.#miss(entry, bucket, `position ${line.epoch}.${line.seq} of bucket ${bucket}`)
         if (entry.kind === LOG_EPOCH) this.#positions.epoch[bucket] = line.epoch
@@ -202,6 +214,14 @@ export class LogOutline {
       else if (entry.kind === LOG_SNAPSHOT_END) this.#endSnapshot(entry, bucket)
       else this.#goTo(bucket)
     }
+  }
+
+  /** A snapshot at a new position ends a gap. `until` lies in that gap if the log has been silent since that time. */
+  #noteLateSnapshot({time}: LoggedEntry, {bucket, seq, code}: LogLine): void {
+    if (code === SNAPSHOT_DROPPED || this.#positions.state[bucket] !== LOG_WHOLE) return
+    if (seq === this.#positions.seq[bucket]) return
+    this.#isUntilInGap ??= time - this.#firstLateTime < REJOIN_MS
+    if (this.#isUntilInGap && this.#hasPassedUntil[bucket] === 0) this.#isPending[bucket] = 1
   }
 
   /**

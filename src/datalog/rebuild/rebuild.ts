@@ -49,7 +49,7 @@ export interface RebuildSummary {
   readonly known: readonly number[]
   /** Buckets of which the log has no whole snapshot at that point. */
   readonly unknown: readonly number[]
-  /** Buckets that are known, but older than that point: a newer snapshot was begun and not finished. */
+  /** Buckets that are known, but may be older than that point, because the log has a gap there. */
   readonly unfinished: readonly number[]
   /** Buckets in which records are missing (with `onDamage` only). */
   readonly gaps: readonly number[]

@@ -39,7 +39,8 @@ export async function openLogWriter(dir: string, options: LogWriterOptions): Pro
     lock = await fs.lock(dir, {lost: (error) => writer?.giveUp(error), ...(options.onLock && {note: options.onLock})})
     const recovered = await recover(dir, identity, fs)
     if (recovered.cut !== null) options.onCut?.(recovered.cut)
-    const bypassed = await readBypass(dir, fs, recovered)
+    const end = {...recovered, isOpen: recovered.open !== null, entries: recovered.table.blocks}
+    const bypassed = await readBypass(dir, fs, end)
     writer = new FolderWriter(dir, fs, lock, recovered, options)
     await writer.begin(bypassed)
     return writer

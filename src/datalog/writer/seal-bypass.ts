@@ -12,7 +12,6 @@ import {SegmentSource} from '../segment/segment-files.ts'
 import {BLOCK_HEAD, BLOCK_HEAD_BYTES, FIELD, encodeBlockHead, readBlock} from '../segment/segment-format.ts'
 import type {LogFileSystem, SegmentFile} from '../log-fs.ts'
 import type {Block, SummedBody} from '../segment/segment-format.ts'
-import type {Recovered} from './log-recovery.ts'
 
 const FILE = 'bypass'
 const VERSION = 1
@@ -95,18 +94,32 @@ export interface Bypassed {
   readonly blocks: readonly Block[]
 }
 
+/** How the last segment of a log ends. */
+export interface LogEnd {
+  readonly number: number
+  readonly isOpen: boolean
+  readonly entries: number
+  /** The time of the last block, in Unix ms, and the CRC of the last block that is not a FOOT. */
+  readonly time: number
+  readonly lastCrc: number
+}
+
+export async function hasBypass(dir: string, fs: LogFileSystem): Promise<boolean> {
+  return (await fs.readdir(dir)).includes(FILE)
+}
+
 /** Returns null if there is no bypass. It has no blocks if it does not continue the log. Errors: the disk's. */
-export async function readBypass(dir: string, fs: LogFileSystem, log: Recovered): Promise<Bypassed | null> {
-  if (!(await fs.readdir(dir)).includes(FILE)) return null
+export async function readBypass(dir: string, fs: LogFileSystem, log: LogEnd): Promise<Bypassed | null> {
+  if (!(await hasBypass(dir, fs))) return null
   const {segment, blocks} = await readBlocks(join(dir, FILE), fs)
   const [first, ...entries] = blocks
   const head = first?.kind === BLOCK_HEAD ? (JSON.parse(first.body.toString()) as BypassHead) : null
   if (head?.version !== VERSION) return {segment, format: 0, blocks: []}
   // The kill came during the seal, or while the next segment was catching up.
-  const had = log.number === segment ? log.table.blocks : 0
+  const had = log.number === segment ? log.entries : 0
   const continues =
     log.number === segment
-      ? log.open !== null && (had === 0 || entries[had - 1]?.time === log.time)
+      ? log.isOpen && (had === 0 || entries[had - 1]?.time === log.time)
       : log.number === segment - 1 && log.lastCrc === head.follows
   return {segment, format: head.format, blocks: continues ? entries.slice(had) : []}
 }

@@ -58,6 +58,7 @@ export async function loadContent(
       for (const source of sources) all.push(await source.rebuild({mayBeEmpty: sources.length > 1, acceptsStale}))
       const choice = chooseNewest(all)
       if (!options.acceptsLoss || choice.missing.length === BUCKET_COUNT) refuseMissing(path, choice.missing, sources)
+      if (!options.acceptsLoss) refuseOld(path, choice)
       const stale = sources.flatMap(
         (source, i) => source.stale?.filter((bucket) => choice.sourceOf[bucket] === i) ?? [],
       )
@@ -131,6 +132,15 @@ function warnOfAge(log: NodeLog, {unfinished}: Choice, isOneOlderLog: boolean): 
   const why =
     "kv 0.6 or older wrote this log: if it is one node's own, it has old states of buckets that the node gave away"
   log.warn({}, `${why}; name the data dirs of all nodes with --load to get the newest`)
+}
+
+function refuseOld(path: string, {unfinished}: Choice): void {
+  if (unfinished.length === 0) return
+  throw new KvError(
+    'E_USAGE',
+    `${path} has only an older state of ${unfinished.length} of its buckets, because their newer snapshots were not finished.`,
+    'Name the data dirs of the other nodes too. To start with the older state, add --accept-loss.',
+  )
 }
 
 /** Rejects `--load` on a node that has loaded data from its own journal. Errors: E_USAGE. */

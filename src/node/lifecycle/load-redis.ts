@@ -37,6 +37,10 @@ export async function loadRedisFiles(engine: Engine, options: NodeOptions, log: 
     const hasDatabases = options.standalonePort !== undefined || options.unixSocket !== undefined
     for (const note of findings.remarks(options.hasClusterKeys === true, hasDatabases)) log.warn({path}, note)
   }
+  if (sink.replaced > 0 && !options.acceptsLoss) {
+    const text = `The files have ${sink.replaced} keys more than once, and kv can keep only one value of each.`
+    throw new KvError('E_USAGE', text, 'Name one file for each master. To keep the last values, add --accept-loss.')
+  }
   if (sink.replaced > 0) log.warn({keys: sink.replaced}, 'some keys came more than once: the last value of each counts')
   const spread = wantedSpread(options)
   return {

@@ -160,7 +160,8 @@ function refuseUnfit(contents: readonly Content[], {until, before, clusterId}: S
 }
 
 /** Errors: E_USAGE unless the loss is accepted. */
-function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLoss, before}: SourceChoice): string[] {
+function lossRemarks(missing: number[], unfinished: number[], choice: SourceChoice): string[] {
+  const {paths, acceptsLoss, before, until} = choice
   const say = (buckets: number[], what: string): string[] =>
     buckets.length === 0
       ? []
@@ -169,9 +170,10 @@ function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLos
         ]
   const remarks = [...say(missing, 'no complete snapshot'), ...say(unfinished, 'only an older state')]
   if (remarks.length === 0 || acceptsLoss) return remarks
-  const why = before
-    ? 'The log has a gap before that moment.'
-    : "A node's journal or savefile has only that node's buckets: name those of all nodes."
+  const why =
+    before || until !== undefined
+      ? 'The log has a gap at or before that moment, which `kv log list` shows.'
+      : "A node's journal or savefile has only that node's buckets: name those of all nodes."
   const hint = `${why} To go on without that data, add --accept-loss.`
   throw new KvError('E_USAGE', `${remarks.join(' ')} Nothing was written.`, hint)
 }

@@ -25,14 +25,14 @@ export interface ExportResult extends Exported {
   readonly asOf: number
 }
 
-/** Errors: E_USAGE if the source lacks buckets; those of `openContent`, `Content.rebuild` and `exportRdb`. */
+/** Errors: E_USAGE if the source lacks data; those of `openContent`, `Content.rebuild` and `exportRdb`. */
 export async function exportFile(source: string, options: SourceOptions): Promise<ExportResult> {
   const {until, signal, fieldExpiry} = options
   const paths = await pathsIn(source)
   const content = await openContent(paths[0]!, options)
   const rebuilt = await content.rebuild({until, signal}).finally(() => content.close())
   try {
-    const {known, lastTime} = rebuilt.summary
+    const {known, unfinished, lastTime} = rebuilt.summary
     const has = new Set(known)
     const missing = bucketsWhere((bucket) => !has.has(bucket))
     if (missing.length > 0) {
@@ -40,6 +40,13 @@ export async function exportFile(source: string, options: SourceOptions): Promis
         'E_USAGE',
         `${source} lacks ${counted(missing.length, 'bucket')} (${formatBuckets(missing).slice(0, 60)}), so an export would be incomplete.`,
         'Export the running cluster, a backup or a data log. For the data dirs of all nodes, first start a node with --load.',
+      )
+    }
+    if (unfinished.length > 0) {
+      throw new KvError(
+        'E_USAGE',
+        `${source} has missed changes of ${counted(unfinished.length, 'bucket')} (${formatBuckets(unfinished).slice(0, 60)}), so an export would have old data.`,
+        'Choose a time outside the gaps that `kv log list` shows, with --until. Or restore it with --accept-loss, and export that cluster.',
       )
     }
     const write = (fieldExpiry: ExportOptions['fieldExpiry']): Promise<Exported> =>

@@ -46,6 +46,13 @@ function requireMemory(state: ClusterState, {nodeBytes}: RdbOrder): void {
   throw new KvError('E_REFUSED', text, 'Run kv export or kv backup on another machine.')
 }
 
+/** The files of all nodes are taken one after another, so a bucket that moves may be in none. Errors: E_REFUSED. */
+function requireAtRest({moves, isBalancing}: ClusterState): void {
+  if (moves.length === 0 && !isBalancing) return
+  const text = "Buckets are moving between nodes, so the files of the nodes would not add up to the cluster's keys."
+  throw new KvError('E_REFUSED', text, 'Try again when `kv cluster check` passes, or use kv export or kv backup.')
+}
+
 async function send(order: RdbOrder, signal: AbortSignal): Promise<void> {
   const reply = (bytes: number, body: Iterable<Buffer> | AsyncIterable<Buffer>): Promise<void> => {
     process.stdout.write(`$${bytes}\r\n`)
@@ -59,7 +66,9 @@ async function send(order: RdbOrder, signal: AbortSignal): Promise<void> {
   const link = new ClusterLink([order.node], access)
   const buckets = order.buckets === undefined ? undefined : new Set(parseBuckets(order.buckets))
   await withTempFolder('rdb', async (folder) => {
-    requireMemory(await link.state(), order)
+    const state = await link.state()
+    requireMemory(state, order)
+    if (buckets) requireAtRest(state)
     const path = join(folder, 'dump.rdb')
     const options = {path, buckets, isOfCluster: buckets !== undefined, fieldExpiry: 'as-needed', signal} as const
     const {bytes} = await exportCluster({link, signal, onProgress: () => undefined}, options)

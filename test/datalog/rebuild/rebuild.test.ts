@@ -151,6 +151,26 @@ describe('the content of a log', () => {
     await rebuilt.close()
   })
 
+  test('a time inside a gap names the buckets that have changed in the gap', async () => {
+    const log = wholeLog()
+    for (const kind of [LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END])
+      log.lines(kind, [{bucket: 9, epoch: 1, seq: 0}], START_MS)
+    log.append(LOG_RECORDS, setFrames(7, 1, 'a', 'old'), START_MS)
+    log.append(LOG_RECORDS, setFrames(9, 1, 'b', 'v', START_MS + 1000), START_MS + 1000)
+    // Bucket 9 has not changed while the log was down.
+    const lines = [
+      {bucket: 7, epoch: 1, seq: 5},
+      {bucket: 9, epoch: 2, seq: 1},
+    ]
+    for (const kind of [LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END]) log.lines(kind, lines, START_MS + 60_000)
+    const oldAt = async (ms: number): Promise<readonly number[]> => {
+      const rebuilt = await rebuildLog(log, {until: START_MS + ms})
+      await rebuilt.close()
+      return rebuilt.summary.unfinished
+    }
+    expect([await oldAt(500), await oldAt(30_000), await oldAt(60_000)]).toEqual([[], [7], []])
+  })
+
   test('--until cuts before a group, not through it, and nothing after it comes back', async () => {
     const log = wholeLog()
     const writer = new RecordWriter()

@@ -4,6 +4,8 @@ import {setImmediate as nextTurn} from 'node:timers/promises'
 import {zstdDecompressSync} from 'node:zlib'
 import {expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'
+import {openLogReader} from '../../../src/datalog/reader/log-reader.ts'
+import {withBypass} from '../../../src/datalog/rebuild/with-bypass.ts'
 import {verifyLog} from '../../../src/datalog/reader/log-verify.ts'
 import {LOG_NOTE} from '../../../src/record/log-entry.ts'
 import {waitFor} from '../../support/wait.ts'
@@ -24,11 +26,14 @@ function withSyncs(disk: MemoryDisk, wait: () => Promise<unknown>): LogFileSyste
   return {...disk.fs, openSegment}
 }
 
+/** The entries after a restart. The tools must find the same ones without a restart. */
 async function reopened(disk: MemoryDisk): Promise<ReturnType<typeof plain>> {
+  const forTools = await Array.fromAsync((await withBypass(await openLogReader(DIR, disk), DIR, disk.fs)).entries())
   await (await openWriter(disk.fs, JOURNAL)).close()
   expect(await verifyLog(DIR, {fs: disk.fs})).toMatchObject({isOk: true})
   expect(Object.keys(disk.files())).not.toContain(`${DIR}/bypass`)
-  return plain(await readAll(disk.fs))
+  expect(plain(await readAll(disk.fs))).toEqual(plain(forTools))
+  return plain(forTools)
 }
 
 /** The files of a writer that is killed while the first sync of a seal hangs. */

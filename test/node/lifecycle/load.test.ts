@@ -9,7 +9,16 @@ import {parseBuckets} from '../../../src/base/bucket-ranges.ts'
 import {connect} from '../../../src/client/index.ts'
 import {bucketOf} from '../../../src/client/routing/key-bucket.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
-import {SNAPSHOT_FIRST, LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END} from '../../../src/record/log-entry.ts'
+import {openLogReader} from '../../../src/datalog/reader/log-reader.ts'
+import {openLogWriter} from '../../../src/datalog/writer/log-writer.ts'
+import {
+  SNAPSHOT_FIRST,
+  SNAPSHOT_GAP,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
+  encodeLogLines,
+} from '../../../src/record/log-entry.ts'
+import {exportFile} from '../../../src/tools/transfer/export.ts'
 import type {TestEngine} from '../../core/support.ts'
 import {folderOf} from '../../datalog/log-folder.ts'
 import {Recorder} from '../../datalog/recorder.ts'
@@ -68,6 +77,16 @@ describe('--load', () => {
       expect(readdirSync(dir)).toEqual(names)
     },
   )
+
+  test('a log that has only an older state of a bucket is refused, as it is by an export', async () => {
+    const {dir} = await logOf()
+    const writer = await openLogWriter(dir, {identity: (await openLogReader(dir)).identity, now: Date.now()})
+    writer.append(LOG_SNAPSHOT_BEGIN, encodeLogLines([{bucket: 0, epoch: 1, seq: 9, code: SNAPSHOT_GAP}]), Date.now())
+    await writer.close()
+    expect((await refusalOf({load: [dir], allowsOpen: true})).message).toContain('only an older state of 1 ')
+    const exported = exportFile(dir, {path: `${makeFolder()}/dump.rdb`, isOfCluster: false})
+    await expect(exported).rejects.toThrow('has missed changes of 1 bucket')
+  })
 
   test('a savefile, which stays where it is', async () => {
     const saveFile = `${makeFolder()}/kv.save`
