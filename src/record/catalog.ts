@@ -3,7 +3,7 @@
  * cluster map, savefiles and data logs all use it, from feature level 5 on.
  */
 import {FSYNC_MODES, type FsyncMode} from '../base/fsync-mode.ts'
-import {isTagUsers, ownerOfKeys, type KeyOwners, type TagUsers} from '../base/key-owner.ts'
+import {isTagUsers, ownerOfKeys, type KeyOwners, type TagUsers} from '../base/keys/key-owner.ts'
 import {databaseOfTag, isSpread, type Spread} from '../base/spread.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../constants.ts'
 import {LOG_NOTE} from './log-entry.ts'

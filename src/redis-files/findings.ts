@@ -1,5 +1,5 @@
 /** The findings from reading Redis' data, and the error for data that kv cannot hold. */
-import {NO_TAG_USERS, withTagUsers, type TagUsers} from '../base/key-owner.ts'
+import {NO_TAG_USERS, withTagUsers, type TagUsers} from '../base/keys/key-owner.ts'
 import {KvError} from '../errors.ts'
 import {quoteBytes} from '../resp/quote.ts'
 

@@ -312,7 +312,7 @@ export class Cluster {
    */
   wrote(now: number): boolean {
     this.#advance(now)
-    this.journal?.wrote()
+    if (this.journal?.awaitsWrites) this.journal.turns.release(this.journal.written)
     this.gate.wrote(this.#now)
     return this.links.release()
   }

@@ -2,14 +2,14 @@
  * Writes rebuilt content as an RDB file. RDB puts each count before the items and has no deletes, so the keys come from
  * a store that does not change, one partition of the buckets at a time.
  *
- * A key of a database (base/key-owner.ts) goes into that database. Any other key goes into the spread database, or else
- * into database 0 under its own name, where it could collide with a key of that database. So the partition of database
- * 0 comes first, and stays in memory.
+ * A key of a database (base/keys/key-owner.ts) goes into that database. Any other key goes into the spread database, or
+ * else into database 0 under its own name, where it could collide with a key of that database. So the partition of
+ * database 0 comes first, and stays in memory.
  */
 import {lstat} from 'node:fs/promises'
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, tagBucket, tagOf, tagPrefix} from '../../base/database-tag.ts'
-import {ownerOfKeys, type KeyOwners} from '../../base/key-owner.ts'
+import {ownerOfKeys, type KeyOwners} from '../../base/keys/key-owner.ts'
 import {databaseOfTag, hiddenBytes} from '../../base/spread.ts'
 import {ownersIn, recordedDatabases} from '../../record/catalog.ts'
 import {requireSettled} from './unfinished-spread.ts'

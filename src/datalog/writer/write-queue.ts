@@ -20,11 +20,12 @@ import {LARGE_BODY_BYTES} from '../../record/log-entry.ts'
 import {logError} from '../log-errors.ts'
 import {LargeBody, sumOf} from '../segment/large-body.ts'
 import {BLOCK_FOOT, BLOCK_HEAD_BYTES, BLOCK_MARK, type SummedBody} from '../segment/segment-format.ts'
+import {Bypassing, type NumberedEntry} from './bypassing.ts'
 import {WriteBuffers, type WriteBuffer} from './write-buffers.ts'
 import type {FolderLock} from '../../disk/folder-lock.ts'
 import type {KvError} from '../../errors.ts'
 import type {OpenSegment} from '../segment/open-segment.ts'
-import type {BypassedEntry, SealBypass} from './seal-bypass.ts'
+import type {SealBypass} from './seal-bypass.ts'
 import type {LogWriterOptions} from './log-writer-options.ts'
 
 /** Bytes of the entries that are written together; a larger entry goes alone. */
@@ -71,7 +72,7 @@ function isSeal(waiting: Entry | Seal): waiting is Seal {
   return 'foot' in waiting
 }
 
-function withRows(body: Entry['body']): BypassedEntry['body'] {
+function withRows(body: Entry['body']): NumberedEntry['body'] {
   if (body instanceof LargeBody) return body
   const from = body.at + BLOCK_HEAD_BYTES
   return {...body, rows: [body.buffer.bytes.subarray(from, from + body.length)]}
@@ -95,14 +96,9 @@ export class WriteQueue {
   readonly #options: QueueOptions
   readonly #buffers = new WriteBuffers()
   #waiting: (Entry | Seal)[] = []
-  /** The number of the last append that is in a segment, and of the last one that is in the bypass. */
+  readonly #bypassing: Bypassing
+  /** The number of the last append that is in a segment. */
   #written = 0
-  #bypassed = 0
-  /** The bypass of the last seal, until the next segment has its entries. */
-  #bypass: SealBypass | null = null
-  #dropping: Promise<void> = Promise.resolve()
-  /** Wakes the writing of the bypass while it waits for entries. */
-  #wakeBypass: (() => void) | null = null
   /** The entries that were written and are not durable, and their bytes. */
   #unsyncedCount = 0
   #unsyncedBytes = 0
@@ -122,6 +118,8 @@ export class WriteQueue {
     this.#segment = segment
     this.#lock = lock
     this.#options = options
+    const waiting = (skipped: number): NumberedEntry[] | null => this.#behindSeal(skipped)
+    this.#bypassing = new Bypassing({lock, waiting, onWritten: () => this.#tellWritten()})
   }
 
   get #isLazy(): boolean {
@@ -136,7 +134,7 @@ export class WriteQueue {
 
   /** The number of the last append that is in a file. */
   get written(): number {
-    return Math.max(this.#written, this.#bypassed)
+    return Math.max(this.#written, this.#bypassing.written)
   }
 
   /** True if a write in this thread is in order, and is not expected to block. `now` is in monotonic ms. */
@@ -151,7 +149,7 @@ export class WriteQueue {
     const body = rows instanceof LargeBody ? rows : this.#copy(kind, rows)
     this.#waiting.push({kind, body, time, number})
     this.pendingBytes += body.length
-    this.#wakeBypass?.()
+    this.#bypassing.wake()
     if (this.#isLazy && this.pendingBytes - this.#unsyncedBytes < LAZY_WRITE_BYTES)
       this.#writeTimer ??= setTimeout(this.#onWriteTimer, LAZY_WRITE_MS)
     else this.#start()
@@ -238,8 +236,10 @@ export class WriteQueue {
     const first = this.#waiting[0]!
     this.#isWriting = true
     try {
-      if (isSeal(first)) await this.#sealBeside(this.#waiting.shift() as Seal)
-      else if (first.body instanceof LargeBody && !first.body.isSummed) await first.body.sum()
+      if (isSeal(first)) {
+        this.#waiting.shift()
+        await this.#bypassing.during(first.bypass?.(this.#segment.crc), () => this.#seal(first))
+      } else if (first.body instanceof LargeBody && !first.body.isSummed) await first.body.sum()
       else {
         const group = this.#take()
         this.#buffers.swap()
@@ -247,7 +247,7 @@ export class WriteQueue {
         this.#noteWritten(group)
         this.#planSync()
         this.#tellWritten()
-        if (this.#written >= this.#bypassed) void this.#dropBypass()
+        if (this.#written >= this.#bypassing.written) void this.#bypassing.drop()
       }
     } catch (error) {
       this.fail(error)
@@ -343,49 +343,12 @@ export class WriteQueue {
     if (this.#failure === null && this.#options.onWritten) queueMicrotask(this.#options.onWritten)
   }
 
-  /** Seals the segment, and meanwhile writes the entries behind the seal to its bypass. */
-  async #sealBeside(seal: Seal): Promise<void> {
-    await this.#dropBypass()
-    const bypass = seal.bypass?.(this.#segment.crc)
-    if (!bypass) return this.#seal(seal)
-    let isSealing = true
-    // If the bypass fails, its entries only wait longer. The seal finds out whether the disk has failed.
-    const bypassing = this.#fill(bypass, () => isSealing).catch(() => undefined)
-    try {
-      await this.#seal(seal)
-    } finally {
-      isSealing = false
-      this.#wakeBypass?.()
-      await bypassing
-      await bypass.close()
-    }
-  }
-
-  async #fill(bypass: SealBypass, isSealing: () => boolean): Promise<void> {
-    for (let count = 0; isSealing() && this.#failure === null;) {
-      const rest = this.#waiting.slice(count)
-      const end = rest.findIndex(isSeal)
-      if (end === 0) return
-      if (rest.length === 0) {
-        await new Promise<void>((resolve) => (this.#wakeBypass = resolve))
-        this.#wakeBypass = null
-        continue
-      }
-      const entries = (end < 0 ? rest : rest.slice(0, end)) as Entry[]
-      this.#bypass = bypass
-      await this.#lock.confirm()
-      await bypass.append(entries.map(({kind, time, body}) => ({kind, time, body: withRows(body)})))
-      count += entries.length
-      this.#bypassed = entries.at(-1)!.number
-      this.#tellWritten()
-    }
-  }
-
-  /** Resolves when there is no bypass file. */
-  #dropBypass(): Promise<void> {
-    if (this.#bypass !== null) this.#dropping = this.#bypass.remove()
-    this.#bypass = null
-    return this.#dropping
+  /** The entries behind the seal that is being written, without the first `skipped`. Null if no more can come. */
+  #behindSeal(skipped: number): NumberedEntry[] | null {
+    const rest = this.#waiting.slice(skipped)
+    const end = rest.findIndex(isSeal)
+    if (end === 0 || this.#failure !== null) return null
+    return ((end < 0 ? rest : rest.slice(0, end)) as Entry[]).map((entry) => ({...entry, body: withRows(entry.body)}))
   }
 
   /** All that was written becomes durable, unless the disk fails. */
@@ -442,7 +405,7 @@ export class WriteQueue {
   /** Like `settle`, after the last entry. */
   async drain(): Promise<void> {
     await this.settle()
-    if (this.#failure === null) await this.#dropBypass()
+    if (this.#failure === null) await this.#bypassing.drop()
     for (const timer of [this.#writeTimer, this.#syncTimer]) if (timer) clearTimeout(timer)
     this.#buffers.close()
   }

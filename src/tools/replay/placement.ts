@@ -4,7 +4,7 @@
  * the database that has this tag there, which after SWAPDB is another one.
  */
 import {NO_TAG, tagBucket, tagOf} from '../../base/database-tag.ts'
-import {ownerOfKeys} from '../../base/key-owner.ts'
+import {ownerOfKeys} from '../../base/keys/key-owner.ts'
 import {databaseOfTag, ownerOfTag} from '../../base/spread.ts'
 import {DATABASES_MAX} from '../../constants.ts'
 import {hasTags} from '../../core/storage/keyspace/tag-counts.ts'

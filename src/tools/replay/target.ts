@@ -15,7 +15,7 @@ import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {watchEvictions} from './evictions.ts'
 import {backoffMs, isTemporary} from '../../client/routing/retry.ts'
-import type {TagUsers} from '../../base/key-owner.ts'
+import type {TagUsers} from '../../base/keys/key-owner.ts'
 import type {DatabaseLayout} from '../../base/spread.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 import type {Access} from '../../client/connection/access.ts'
@@ -101,7 +101,9 @@ export class ReplayTarget {
     }
   }
 
-  /** Tells a kv cluster whose keys are about to be written (base/key-owner.ts). Errors: those of the connection. */
+  /**
+   * Tells a kv cluster whose keys are about to be written (base/keys/key-owner.ts). Errors: those of the connection.
+   */
   async claimTags(users: TagUsers): Promise<void> {
     const claim = async (tag: number, user: string): Promise<void> => {
       const key = Buffer.from(tagPrefix(tag))

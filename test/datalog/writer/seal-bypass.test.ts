@@ -9,7 +9,7 @@ import {withBypass} from '../../../src/datalog/rebuild/with-bypass.ts'
 import {verifyLog} from '../../../src/datalog/reader/log-verify.ts'
 import {LOG_NOTE} from '../../../src/record/log-entry.ts'
 import {waitFor} from '../../support/wait.ts'
-import {DIR, LogMaker, openWriter, plain, readAll, T0} from '../make-log.ts'
+import {DIR, LogMaker, openWriter, plain, readAll, T0, type PlainEntry} from '../make-log.ts'
 import {Killed, MemoryDisk} from '../memory-disk.ts'
 import type {LogFileSystem} from '../../../src/datalog/log-fs.ts'
 
@@ -28,7 +28,9 @@ function withSyncs(disk: MemoryDisk, wait: () => Promise<unknown>): LogFileSyste
 
 /** The entries after a restart. The tools must find the same ones without a restart. */
 async function reopened(disk: MemoryDisk): Promise<ReturnType<typeof plain>> {
-  const forTools = await Array.fromAsync((await withBypass(await openLogReader(DIR, disk), DIR, disk.fs)).entries())
+  const reader = await withBypass(await openLogReader(DIR, disk), DIR, disk.fs)
+  const forTools: PlainEntry[] = []
+  for await (const entry of reader.entries()) forTools.push(entry)
   await (await openWriter(disk.fs, JOURNAL)).close()
   expect(await verifyLog(DIR, {fs: disk.fs})).toMatchObject({isOk: true})
   expect(Object.keys(disk.files())).not.toContain(`${DIR}/bypass`)

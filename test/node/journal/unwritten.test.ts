@@ -66,6 +66,7 @@ test.each([
     await waitFor('a sync runs', () => disk.waiting.includes('sync'))
   }
   const first = send(writer!, 'SET', 'first', value)
+  await waitFor('the write has run', async () => (await reader!.call('INFO', 'commandstats')).includes('_set:calls=2,'))
   await waitFor('the write is in the background', () => disk.waiting.includes('write'))
   const [behind, read] = [send(other!, 'INCR', 'behind'), send(watcher!, 'EXISTS', 'first')]
   await readOften(reader!, 'idle')

@@ -3,7 +3,7 @@
  * and finds out when the other nodes have applied an entry. That is needed because a client may call a script on any
  * node right after loading it, and Raft only confirms a majority.
  */
-import {NO_TAG_USERS} from '../../../base/key-owner.ts'
+import {NO_TAG_USERS} from '../../../base/keys/key-owner.ts'
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {encodeCatalog} from '../../../record/catalog.ts'
 import {recordedConfig, selectableDatabases} from './recorded-config.ts'

@@ -4,7 +4,7 @@
  * entry names the state that it follows. Entries do not change the map's revision, because clients need not learn of
  * them.
  */
-import {NO_TAG_USERS, withTagUsers, type TagUsers} from '../../../base/key-owner.ts'
+import {NO_TAG_USERS, withTagUsers, type TagUsers} from '../../../base/keys/key-owner.ts'
 import {sha1} from '../../../base/sha1.ts'
 import {
   CATALOG_EVAL_SCRIPTS_MAX,

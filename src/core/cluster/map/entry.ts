@@ -6,7 +6,7 @@
  * never become stricter, and what they do not know is listed in `SINCE`.
  */
 import {LEVEL_10, LEVEL_FIRST, LEVEL_MAX, LEVEL_SEARCH} from '../../../base/feature-level.ts'
-import {isTagUsers} from '../../../base/key-owner.ts'
+import {isTagUsers} from '../../../base/keys/key-owner.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
 import {MEMBERS_MAX, REPLICAS_MAX, DATABASES_MAX} from '../../../constants.ts'
 import {LEVEL_SHORT_LEASE, isLeaseMs, type LeaseTerms} from './lease-terms.ts'

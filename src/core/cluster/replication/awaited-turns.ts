@@ -5,6 +5,8 @@
 export class AwaitedTurns {
   /** The waiting turns, oldest first. `mark` is the number of the turn's last journal entry. */
   readonly #turns: {readonly ticket: number; readonly mark: number}[] = []
+  /** The buckets whose changes are in no entry, but only in a snapshot that is not durable yet, with their ticket. */
+  readonly rewritten = new Map<number, number>()
 
   get isEmpty(): boolean {
     return this.#turns.length === 0
@@ -14,6 +16,12 @@ export class AwaitedTurns {
   get cleanTicket(): number {
     const first = this.#turns[0]
     return first ? first.ticket - 1 : Number.POSITIVE_INFINITY
+  }
+
+  /** True if all changes up to this ticket are in the journal's files. */
+  hasWritten(ticket: number): boolean {
+    if (this.cleanTicket < ticket) return false
+    return this.rewritten.size === 0 || this.rewritten.values().every((first) => first > ticket)
   }
 
   add(ticket: number, mark: number): void {

@@ -83,8 +83,6 @@ export class Journal {
   /** The last entry with records from a master. */
   #lastReceived = 0
   readonly turns = new AwaitedTurns()
-  /** The buckets whose changes are in no entry, but only in a snapshot that is not durable yet, with their ticket. */
-  readonly #rewritten = new Map<number, number>()
   readonly #snapshots: JournalSnapshots
   readonly window: DiskWindow
   /**
@@ -164,7 +162,7 @@ export class Journal {
     this.isBroken = false
     this.turns.release(Number.POSITIVE_INFINITY)
     this.#unsaved.clear()
-    this.#rewritten.clear()
+    this.turns.rewritten.clear()
     this.#owed.clear()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#goOn(bucket, positions, copies[bucket]!)
     // Data received during the failure is acknowledged once a later entry is durable, so write one.
@@ -279,7 +277,7 @@ export class Journal {
     this.#empty.delete(bucket)
     this.#snapshots.cancel(bucket)
     this.#unsaved.delete(bucket)
-    this.#rewritten.delete(bucket)
+    this.turns.rewritten.delete(bucket)
     this.#owed.delete(bucket)
     this.#snapshots.stale.delete(bucket)
   }
@@ -343,7 +341,7 @@ export class Journal {
   /** Begins a new snapshot of a bucket whose changes with this ticket were not logged. Their replies wait for it. */
   rewrite(bucket: number, ticket: number): void {
     if (!this.#isWriting || this.#state[bucket] === OFF) return
-    this.#rewritten.getOrInsert(bucket, ticket)
+    this.turns.rewritten.getOrInsert(bucket, ticket)
     this.#snapshots.stale.delete(bucket)
     this.#beginSnapshot(bucket)
   }
@@ -364,20 +362,9 @@ export class Journal {
     return (this.awaitsWrites ? this.#sink.written : undefined) ?? Number.POSITIVE_INFINITY
   }
 
-  /** True if all logged changes up to this ticket are in the file. */
-  hasWritten(ticket: number): boolean {
-    if (this.turns.cleanTicket < ticket) return false
-    return this.#rewritten.size === 0 || this.#rewritten.values().every((first) => first > ticket)
-  }
-
   /** The entry that must be in the file before the records received so far may be acknowledged, or 0. */
   get writeMark(): number {
     return this.#lastReceived > this.written && this.#sink.isLagging === true ? this.#lastReceived : 0
-  }
-
-  /** Called when the sink may have written more entries. */
-  wrote(): void {
-    if (this.awaitsWrites) this.turns.release(this.written)
   }
 
   /**
@@ -410,7 +397,7 @@ export class Journal {
     for (const [bucket, end] of this.#unsaved) {
       if (end > mark) continue
       this.#unsaved.delete(bucket)
-      this.#rewritten.delete(bucket)
+      this.turns.rewritten.delete(bucket)
       this.#owed.delete(bucket)
     }
     if (this.#owed.size === 0) this.#released = mark

@@ -155,7 +155,7 @@ export class ReplicaSets {
   isWritten(ticket: number): boolean {
     const {journal} = this
     if (ticket === 0 || !journal?.awaitsWrites) return true
-    if (!journal.hasWritten(ticket)) return false
+    if (!journal.turns.hasWritten(ticket)) return false
     if (ticket < this.#effects.ticket) return true
     for (const {writer} of this.#sets.values()) if (writer.pendingBytes > 0) return false
     return !this.#effects.holdsAnyBack

@@ -2,10 +2,10 @@
  * FLUSHALL and FLUSHDB on the cluster port. Each covers the buckets of one master, as in Redis Cluster.
  *
  * A cluster client is in database 0. So its FLUSHDB deletes the keys of the cluster port and of database 0, and leaves
- * the other databases. Where kv cannot tell these apart (base/key-owner.ts), it deletes nothing and says so.
+ * the other databases. Where kv cannot tell these apart (base/keys/key-owner.ts), it deletes nothing and says so.
  */
 import {NO_TAG, tagBucket, tagOf} from '../../../base/database-tag.ts'
-import {isOnlyOfDatabase, ownerOfKeys, type KeyOwners} from '../../../base/key-owner.ts'
+import {isOnlyOfDatabase, ownerOfKeys, type KeyOwners} from '../../../base/keys/key-owner.ts'
 import {SPREAD_TAG, databaseOfTag, isLive, spreadDatabase} from '../../../base/spread.ts'
 import {parkForAll} from '../../execution/admission/admission.ts'
 import {indexDropper} from '../search/index-catalog.ts'

@@ -1,17 +1,17 @@
 /**
- * Notes which kinds of client use the keys of each tag (base/key-owner.ts), and adds that to the catalog. A master
+ * Notes which kinds of client use the keys of each tag (base/keys/key-owner.ts), and adds that to the catalog. A master
  * knows it at once, and the other nodes learn it in the background. That takes at most two entries for each tag.
  *
  * Hot path: a command costs one load, unless its bucket has a tag that its kind of client has not used yet.
  */
 import {NO_TAG, tagBucket, tagOf} from '../../../base/database-tag.ts'
-import {NO_TAG_USERS, ownerOfKeys, withTagUsers} from '../../../base/key-owner.ts'
+import {NO_TAG_USERS, ownerOfKeys, withTagUsers} from '../../../base/keys/key-owner.ts'
 import {BUCKET_COUNT, DATABASES_MAX, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {selectableDatabases} from '../../cluster/catalog/recorded-config.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {IS_ADMIN, IS_DENY_OOM, type Command} from '../command/command.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
-import type {KeyOwners, TagUser, TagUsers} from '../../../base/key-owner.ts'
+import type {KeyOwners, TagUser, TagUsers} from '../../../base/keys/key-owner.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {Keyspace} from '../../storage/keyspace/keyspace.ts'

@@ -1,7 +1,7 @@
 /** Reads a stored key as `kv keys` shows it: its database, its name without the database's tag, and its prefix. */
 import {NO_TAG, prefixLength, tagOf} from '../../../base/database-tag.ts'
 import {isReceiptKey} from '../../../base/receipt-key.ts'
-import {ownerOfKeys, type KeyOwners} from '../../../base/key-owner.ts'
+import {ownerOfKeys, type KeyOwners} from '../../../base/keys/key-owner.ts'
 import {SPREAD_TAG, databaseOfTag} from '../../../base/spread.ts'
 import type {KeyQuery} from '../../../base/monitoring/key-report.ts'
 

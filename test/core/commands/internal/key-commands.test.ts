@@ -20,7 +20,7 @@ test.each<[string, Partial<KeyQuery>, string]>([
   ['v2:0b9e4c1a-77:x:y', {depth: 3}, 'v2:*:x:*'],
   ['session_9', {}, '*'],
   ['session_9', {separators: ':_'}, 'session_*'],
-  ['{3}job:1', {}, 'job:*'],
+  ['{3}job:1', {}, '{3}job:*'],
 ])('%s with %j has the prefix %s', (key, some, prefix) => {
   const subject = new TestEngine()
   subject.run('SET', key, 'v')
@@ -31,9 +31,10 @@ test('the sums add up to the memory that the keys took, by database, type and TT
   const subject = new TestEngine()
   const {memory} = subject.engine.keyspace
   const emptyBytes = memory.usedBytes
-  for (let i = 0; i < 2_000; i++) subject.run('SET', `{0}cache:${i}`, 'v'.repeat(100), 'EX', 100)
+  const zero = subject.connectTo(0)
+  for (let i = 0; i < 2_000; i++) zero.run('SET', `cache:${i}`, 'v'.repeat(100), 'EX', 100)
   for (let i = 0; i < 500; i++) subject.run('HSET', `user:${i}`, 'name', 'ann')
-  subject.run('SADD', '{1}tags', ...Array.from({length: 1_000}, (_, i) => `member ${i}`))
+  subject.connectTo(1).run('SADD', 'tags', ...Array.from({length: 1_000}, (_, i) => `member ${i}`))
   const {prefixes, types, largest} = stats(subject)
   expect(prefixes.toSorted((a, b) => b.keys - a.keys)).toMatchObject([
     {db: 0, prefix: 'cache:*', keys: 2_000, keysWithoutTtl: 0, bytesWithoutTtl: 0},
@@ -48,7 +49,8 @@ test('the sums add up to the memory that the keys took, by database, type and TT
 
 test('prefixes beyond the limit are summed up together, and other clients are served during the scan', () => {
   const subject = new TestEngine()
-  for (let i = 0; i < 3_000; i++) subject.run('SET', `{0}p${i}:x`, 'v')
+  const zero = subject.connectTo(0)
+  for (let i = 0; i < 3_000; i++) zero.run('SET', `p${i}:x`, 'v')
   const asker = subject.connect()
   expect(asker.send('CLUSTER', 'KEYSTATS', '0-16383', query()).reply).toBeUndefined()
   expect(subject.connect().send('GET', '{0}p1:x').reply).toBe('v')

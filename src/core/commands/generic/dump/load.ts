@@ -7,7 +7,7 @@
  * request; then it must exist. All of them are absolute, so a request may be sent again.
  *
  * KVLOAD key USED-BY DATABASE|CLUSTER writes nothing. It says whose keys will follow with the tag that `key` begins
- * with (base/key-owner.ts).
+ * with (base/keys/key-owner.ts).
  */
 import {keyBucket} from '../../../../base/crc16.ts'
 import {tagOf} from '../../../../base/database-tag.ts'

@@ -5,9 +5,9 @@
  * From LEVEL_10 on, a cluster records for each tag which kinds of client have used it. That record decides. Without
  * one, a tag belongs to its database if clients can select that database.
  */
-import {DATABASES_MAX} from '../constants.ts'
-import {NO_TAG} from './database-tag.ts'
-import {SPREAD_TAG, databaseOfTag, ownerOfTag, type DatabaseLayout} from './spread.ts'
+import {DATABASES_MAX} from '../../constants.ts'
+import {NO_TAG} from '../database-tag.ts'
+import {SPREAD_TAG, databaseOfTag, ownerOfTag, type DatabaseLayout} from '../spread.ts'
 
 /** Tags in ascending order. Both lists only grow. */
 export interface TagUsers {
