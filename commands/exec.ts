@@ -25,8 +25,8 @@ export default class Exec extends BaseCommand {
     RANDOMKEY, FLUSHALL and FLUSHDB cover the whole cluster, and SAVE and BGSAVE go to every master. To ask a single
     node, use the console: on NODE DBSIZE.
 
-    Without --db, those commands cover the keys of all databases. So FLUSHDB then empties all of them; on a terminal,
-    kv asks first.
+    Without --db, those commands cover the keys of all databases, except that FLUSHDB empties only database 0 and the
+    keys of the cluster port; on a terminal, kv asks first.
 
     Put kv's flags before the data command. Everything after it is sent as data. If that includes one of the flags
     below, kv warns, or asks on a terminal; a -- before the data command turns that off.
@@ -98,7 +98,7 @@ export default class Exec extends BaseCommand {
     await refuseWideFlush(target, words[0]!)
     // If the check fails, as for a user who may not ask for the cluster's state, the request itself may still work.
     if (await isWideFlush(target, words[0]!).catch(() => false)) {
-      this.note('Without --db, FLUSHDB empties all databases. To empty only database 0, add --db 0.')
+      this.note('Without --db, FLUSHDB deletes the keys of the cluster port too. For only database 0, add --db 0.')
       await confirmOnTerminal(false)
     }
     const client = Router.forTool(seeds, {...access, db, replyTimeoutMs})

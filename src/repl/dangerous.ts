@@ -2,7 +2,7 @@
 
 const DANGEROUS: Readonly<Record<string, string>> = {
   FLUSHALL: 'FLUSHALL deletes every key of the cluster.',
-  FLUSHDB: 'No database is selected, so FLUSHDB deletes every key of the cluster, in all databases.',
+  FLUSHDB: 'No database is selected, so FLUSHDB deletes every key of the cluster port and of database 0.',
   SHUTDOWN: 'SHUTDOWN stops the node.',
   'CLUSTER FORGET': 'CLUSTER FORGET removes a node and its copies of buckets from the cluster.',
   'CLUSTER FAILOVER': 'CLUSTER FAILOVER gives the buckets another master.',

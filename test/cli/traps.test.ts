@@ -27,7 +27,7 @@ test('FLUSHDB for database 0 at a cluster port is refused, and works with --db',
   expect(await pipeline(client, lines('DBSIZE', 'SELECT 0', 'DBSIZE'))).toEqual([':1\r\n', '+OK\r\n', ':0\r\n'])
 })
 
-test('FLUSHDB without a database says that it empties all of them, and a script still gets that', async () => {
+test('FLUSHDB without a database says what it deletes, and leaves the other databases', async () => {
   const node = await nodeWithDatabases()
   const client = await connectTo(node.plain)
   await pipeline(client, lines('SET k 0', 'SELECT 1', 'SET k 1'))
@@ -35,8 +35,8 @@ test('FLUSHDB without a database says that it empties all of them, and a script 
     kv(['exec', '--node', `127.0.0.1:${node.address.port}`, ...flags, 'FLUSHDB'])
   expect(await flush('--db', '0')).toMatchObject({exit: 0, stderr: ''})
   expect(await pipeline(client, lines('DBSIZE'))).toEqual([':1\r\n'])
-  expect(await flush()).toMatchObject({exit: 0, stdout: 'OK\n', stderr: expect.stringContaining('all databases')})
-  expect(await pipeline(client, lines('DBSIZE'))).toEqual([':0\r\n'])
+  expect(await flush()).toMatchObject({exit: 0, stdout: 'OK\n', stderr: expect.stringContaining('cluster port too')})
+  expect(await pipeline(client, lines('DBSIZE'))).toEqual([':1\r\n'])
 })
 
 test('in the console `kv keys` is the analysis, and `select` says how to reach a database', async () => {

@@ -48,12 +48,12 @@ export async function dataTarget(flags: ConnectFlags & {readonly db?: number | u
 }
 
 /**
- * On a cluster port FLUSHDB empties every database, which a user who named database 0 does not intend. Errors:
+ * On a cluster port FLUSHDB also deletes that port's keys, which a user who named database 0 does not intend. Errors:
  * E_REFUSED.
  */
 export async function refuseWideFlush(target: FlushTarget, command: string): Promise<void> {
   if (!target.namesZero || !(await isWideFlush(target, command))) return
-  const text = 'The address is a cluster port, where FLUSHDB would empty every database. Nothing was deleted.'
+  const text = 'The address is a cluster port, where FLUSHDB would delete its keys too. Nothing was deleted.'
   throw new KvError('E_REFUSED', text, 'To empty database 0, add --db 0. To empty everything, send FLUSHALL.')
 }
 
