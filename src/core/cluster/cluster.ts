@@ -160,7 +160,7 @@ export class Cluster {
       refused: (reason) => host.event('join-refused', {reason}),
     })
     this.logDuty = this.recorder && new LogDuty({...shared, self, recorder: this.recorder})
-    this.catalogDuty = new CatalogDuty({...shared, recorder: this.recorder, journal: this.journal})
+    this.catalogDuty = new CatalogDuty({...shared, engine, recorder: this.recorder, journal: this.journal})
     // Raft starts from the state on disk. If that has a snapshot, its constructor calls `#restore` at once.
     this.raft = this.#makeRaft(options)
     this.#injectBugs(injectedBugs)
@@ -306,6 +306,17 @@ export class Cluster {
     this.#advance(now)
     this.journal?.logged(mark)
     this.links.release(this.journal?.released ?? mark)
+  }
+
+  /**
+   * Called after the host has let the journal write. Releases the replies that waited for that. Returns true if
+   * acknowledgements waited too, which the next flush sends.
+   */
+  wrote(now: number): boolean {
+    this.#advance(now)
+    if (this.journal?.awaitsWrites) this.journal.turns.release(this.journal.written)
+    this.gate.wrote(this.#now)
+    return this.links.release()
   }
 
   /** Runs all periodic work. The host calls it several times per heartbeat. `now` is in monotonic ms. */

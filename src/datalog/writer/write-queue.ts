@@ -8,20 +8,24 @@
  * computed when a group is written, so that every block can record what was durable before it.
  *
  * A lazy queue syncs once a second, when a caller waits (`hurry`), and before a segment ends. It keeps writing during a
- * sync, but from another thread, because a write can block for as long as the sync does.
+ * sync, but from another thread, because a write can block for as long as the sync does. So does a large entry. Callers
+ * that must survive a kill wait for `written`. During a seal, their entries take another file (seal-bypass.ts).
  *
  * A disk failure is final: after a failed fsync the kernel may have dropped the pages, and would report success the
  * next time. Nothing is acknowledged after it. The folder can still be opened again.
  */
 import {AssertionError} from '../../base/assert.ts'
 import {LOG_GROUP_ENTRIES_MAX, LOG_LAZY_SYNC_MS} from '../../constants.ts'
+import {LARGE_BODY_BYTES} from '../../record/log-entry.ts'
 import {logError} from '../log-errors.ts'
 import {LargeBody, sumOf} from '../segment/large-body.ts'
 import {BLOCK_FOOT, BLOCK_HEAD_BYTES, BLOCK_MARK, type SummedBody} from '../segment/segment-format.ts'
+import {Bypassing, type NumberedEntry} from './bypassing.ts'
 import {WriteBuffers, type WriteBuffer} from './write-buffers.ts'
 import type {FolderLock} from '../../disk/folder-lock.ts'
 import type {KvError} from '../../errors.ts'
 import type {OpenSegment} from '../segment/open-segment.ts'
+import type {SealBypass} from './seal-bypass.ts'
 import type {LogWriterOptions} from './log-writer-options.ts'
 
 /** Bytes of the entries that are written together; a larger entry goes alone. */
@@ -58,8 +62,20 @@ export interface Seal {
   readonly foot: Buffer
   readonly head: Buffer
   readonly time: number
+  /** Makes the bypass, given the CRC of the block before FOOT. Null: the next entries wait for the seal. */
+  readonly bypass: ((follows: number) => SealBypass) | null
   /** Called when the next segment is in place. */
   readonly done: () => void
+}
+
+function isSeal(waiting: Entry | Seal): waiting is Seal {
+  return 'foot' in waiting
+}
+
+function withRows(body: Entry['body']): NumberedEntry['body'] {
+  if (body instanceof LargeBody) return body
+  const from = body.at + BLOCK_HEAD_BYTES
+  return {...body, rows: [body.buffer.bytes.subarray(from, from + body.length)]}
 }
 
 interface Group {
@@ -67,7 +83,7 @@ interface Group {
   readonly pieces: readonly Uint8Array[]
 }
 
-export type QueueOptions = Pick<LogWriterOptions, 'isLazy' | 'hangMs' | 'onDurable' | 'onFailed'>
+export type QueueOptions = Pick<LogWriterOptions, 'isLazy' | 'hangMs' | 'onWritten' | 'onDurable' | 'onFailed'>
 
 export class WriteQueue {
   /** The number of the last append that is durable. */
@@ -80,8 +96,10 @@ export class WriteQueue {
   readonly #options: QueueOptions
   readonly #buffers = new WriteBuffers()
   #waiting: (Entry | Seal)[] = []
-  /** The number of the last append that was written; entries that were written and are not durable, and their bytes. */
+  readonly #bypassing: Bypassing
+  /** The number of the last append that is in a segment. */
   #written = 0
+  /** The entries that were written and are not durable, and their bytes. */
   #unsyncedCount = 0
   #unsyncedBytes = 0
   /** A caller waits for the appends up to this number to be durable. */
@@ -100,10 +118,29 @@ export class WriteQueue {
     this.#segment = segment
     this.#lock = lock
     this.#options = options
+    const waiting = (skipped: number): NumberedEntry[] | null => this.#behindSeal(skipped)
+    this.#bypassing = new Bypassing({lock, waiting, onWritten: () => this.#tellWritten()})
   }
 
   get #isLazy(): boolean {
     return this.#options.isLazy?.() === true
+  }
+
+  /** True if `writeNow` would leave entries unwritten. */
+  get isLagging(): boolean {
+    const waitingBytes = this.pendingBytes - this.#unsyncedBytes
+    return !this.#isFree(performance.now()) || waitingBytes > LARGE_BODY_BYTES || this.#waiting.some(isSeal)
+  }
+
+  /** The number of the last append that is in a file. */
+  get written(): number {
+    return Math.max(this.#written, this.#bypassing.written)
+  }
+
+  /** True if a write in this thread is in order, and is not expected to block. `now` is in monotonic ms. */
+  #isFree(now: number): boolean {
+    const isBusy = this.#isWriting || this.#syncing !== null || now < this.#restsUntil
+    return !isBusy && this.#segment.isOpen && this.#lock.isSure()
   }
 
   /** Rows are copied. */
@@ -112,6 +149,7 @@ export class WriteQueue {
     const body = rows instanceof LargeBody ? rows : this.#copy(kind, rows)
     this.#waiting.push({kind, body, time, number})
     this.pendingBytes += body.length
+    this.#bypassing.wake()
     if (this.#isLazy && this.pendingBytes - this.#unsyncedBytes < LAZY_WRITE_BYTES)
       this.#writeTimer ??= setTimeout(this.#onWriteTimer, LAZY_WRITE_MS)
     else this.#start()
@@ -153,9 +191,8 @@ export class WriteQueue {
   writeNow(): boolean {
     if (this.#waiting.length === 0) return false
     const began = performance.now()
-    const isFree = !this.#isWriting && this.#syncing === null && began >= this.#restsUntil
     const {durable} = this
-    if (isFree && this.#segment.isOpen && this.#lock.isSure()) this.#writeGroupNow(began)
+    if (this.#isFree(began)) this.#writeGroupNow(began)
     if (this.#waiting.length > 0) this.#start()
     if (this.durable === durable) return false
     this.#options.onDurable?.(this.durable)
@@ -199,14 +236,18 @@ export class WriteQueue {
     const first = this.#waiting[0]!
     this.#isWriting = true
     try {
-      if ('foot' in first) await this.#seal(this.#waiting.shift() as Seal)
-      else if (first.body instanceof LargeBody && !first.body.isSummed) await first.body.sum()
+      if (isSeal(first)) {
+        this.#waiting.shift()
+        await this.#bypassing.during(first.bypass?.(this.#segment.crc), () => this.#seal(first))
+      } else if (first.body instanceof LargeBody && !first.body.isSummed) await first.body.sum()
       else {
         const group = this.#take()
         this.#buffers.swap()
         await this.#timed(this.#segment.append(group.pieces))
         this.#noteWritten(group)
         this.#planSync()
+        this.#tellWritten()
+        if (this.#written >= this.#bypassing.written) void this.#bypassing.drop()
       }
     } catch (error) {
       this.fail(error)
@@ -220,7 +261,7 @@ export class WriteQueue {
     const pieces: Uint8Array[] = []
     let [bytes, from] = [0, -1]
     for (const next of this.#waiting) {
-      if ('foot' in next || (next.body instanceof LargeBody && !next.body.isSummed)) break
+      if (isSeal(next) || (next.body instanceof LargeBody && !next.body.isSummed)) break
       bytes += next.body.length
       if (entries.length === LOG_GROUP_ENTRIES_MAX || (bytes > GROUP_BYTES_MAX && entries.length > 0)) break
       entries.push(next)
@@ -298,6 +339,18 @@ export class WriteQueue {
     if (onDurable) queueMicrotask(() => onDurable(durable))
   }
 
+  #tellWritten(): void {
+    if (this.#failure === null && this.#options.onWritten) queueMicrotask(this.#options.onWritten)
+  }
+
+  /** The entries behind the seal that is being written, without the first `skipped`. Null if no more can come. */
+  #behindSeal(skipped: number): NumberedEntry[] | null {
+    const rest = this.#waiting.slice(skipped)
+    const end = rest.findIndex(isSeal)
+    if (end === 0 || this.#failure !== null) return null
+    return ((end < 0 ? rest : rest.slice(0, end)) as Entry[]).map((entry) => ({...entry, body: withRows(entry.body)}))
+  }
+
   /** All that was written becomes durable, unless the disk fails. */
   async #syncAll(): Promise<void> {
     for (this.#planSync(true); this.#syncing !== null; this.#planSync(true)) await this.#syncing
@@ -341,11 +394,18 @@ export class WriteQueue {
     this.#options.onFailed?.(this.#failure)
   }
 
-  /** All that was added becomes durable, unless the disk fails. */
-  async drain(): Promise<void> {
+  /** All that was added becomes durable. Returns the disk's failure, if there is one. */
+  async settle(): Promise<KvError | null> {
     this.#start()
     while (this.#running !== null) await this.#running
     await this.#syncAll()
+    return this.#failure
+  }
+
+  /** Like `settle`, after the last entry. */
+  async drain(): Promise<void> {
+    await this.settle()
+    if (this.#failure === null) await this.#bypassing.drop()
     for (const timer of [this.#writeTimer, this.#syncTimer]) if (timer) clearTimeout(timer)
     this.#buffers.close()
   }

@@ -26,6 +26,7 @@ export async function loadRedisFiles(engine: Engine, options: NodeOptions, log: 
     const data = await RedisData.open(path)
     const findings = await read(engine, data, options, sink, log).finally(() => data.close())
     sink.trim()
+    engine.tagUsage.add(findings.tagUsers)
     for (const source of findings.libraries) addLibrary(engine, libraries, source, findings)
     for (const source of findings.scripts) scripts.add(source.toString('latin1'))
     if (!options.skipsUnsupported) findings.refuseUnsupported(data.name)
@@ -35,6 +36,10 @@ export async function loadRedisFiles(engine: Engine, options: NodeOptions, log: 
     for (const line of findings.unsupportedLines()) log.warn({path}, `skipped ${line}`)
     const hasDatabases = options.standalonePort !== undefined || options.unixSocket !== undefined
     for (const note of findings.remarks(options.hasClusterKeys === true, hasDatabases)) log.warn({path}, note)
+  }
+  if (sink.replaced > 0 && !options.acceptsLoss) {
+    const text = `The files have ${sink.replaced} keys more than once, and kv can keep only one value of each.`
+    throw new KvError('E_USAGE', text, 'Name one file for each master. To keep the last values, add --accept-loss.')
   }
   if (sink.replaced > 0) log.warn({keys: sink.replaced}, 'some keys came more than once: the last value of each counts')
   const spread = wantedSpread(options)

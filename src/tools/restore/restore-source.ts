@@ -29,8 +29,8 @@ export interface SourceChoice {
   /** A log is read up to this time in Unix ms, or up to just before these records. */
   readonly until?: number | undefined
   readonly before?: CutChoice | undefined
-  /** With `before`: leaves out the keys that have changed since. */
-  readonly dropsChanged?: boolean
+  /** With `before`: only the keys that an undo brings back. */
+  readonly undo?: RebuildOptions['undo']
   /** The files must be of this cluster. */
   readonly clusterId?: string | undefined
   /** Buckets that the files lack start empty. */
@@ -112,11 +112,11 @@ async function readAll(contents: readonly Content[], choice: SourceChoice, all: 
 }
 
 function rebuild(content: Content, choice: SourceChoice, contents: readonly Content[]): Promise<Rebuilt> {
-  const {database, until, before, signal, acceptsLoss, dropsChanged = false} = choice
+  const {database, until, before, signal, acceptsLoss, undo} = choice
   const onProgress = (share: number): void =>
     choice.onProgress('scan', contents.indexOf(content) + share, contents.length)
   const options: RebuildOptions = {until, signal, onProgress}
-  if (before) return content.rebuild({...options, before: {...before, acceptsLoss}, dropsChanged})
+  if (before) return content.rebuild({...options, before: {...before, acceptsLoss}, undo})
   return contents.length === 1
     ? rebuildDatabase(content, database, options)
     : content.rebuild({...options, mayBeEmpty: true})
@@ -160,7 +160,8 @@ function refuseUnfit(contents: readonly Content[], {until, before, clusterId}: S
 }
 
 /** Errors: E_USAGE unless the loss is accepted. */
-function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLoss, before}: SourceChoice): string[] {
+function lossRemarks(missing: number[], unfinished: number[], choice: SourceChoice): string[] {
+  const {paths, acceptsLoss, before, until} = choice
   const say = (buckets: number[], what: string): string[] =>
     buckets.length === 0
       ? []
@@ -169,9 +170,10 @@ function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLos
         ]
   const remarks = [...say(missing, 'no complete snapshot'), ...say(unfinished, 'only an older state')]
   if (remarks.length === 0 || acceptsLoss) return remarks
-  const why = before
-    ? 'The log has a gap before that moment.'
-    : "A node's journal or savefile has only that node's buckets: name those of all nodes."
+  const why =
+    before || until !== undefined
+      ? 'The log has a gap at or before that moment, which `kv log list` shows.'
+      : "A node's journal or savefile has only that node's buckets: name those of all nodes."
   const hint = `${why} To go on without that data, add --accept-loss.`
   throw new KvError('E_USAGE', `${remarks.join(' ')} Nothing was written.`, hint)
 }

@@ -166,6 +166,10 @@ export class RecordFeed {
     return this.#followed.size > 0 && (this.#followed.get(bucket)?.writer.pendingBytes ?? 0) > 0
   }
 
+  get holdsAnyBack(): boolean {
+    return this.#followed.size > 0 && this.#followed.keys().some((bucket) => this.isHeldBack(bucket))
+  }
+
   /** Opens a group: every receiver applies the records until `endGroup` atomically. Groups nest. */
   beginGroup(): void {
     this.#groupDepth++
@@ -362,6 +366,12 @@ export class RecordFeed {
    */
   record(change: Change): void {
     const writer = this.next(change.bucket)
+    if (writer !== null) this.write(writer, change)
+  }
+
+  /** Like `record`, for a change that has its key's hash. Readers of other keys do not wait for it. */
+  recordOfKey(change: Change): void {
+    const writer = this.nextOfKey(change.bucket, change.hash)
     if (writer !== null) this.write(writer, change)
   }
 
