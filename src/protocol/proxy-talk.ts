@@ -19,6 +19,7 @@
  * A notice is a RESP3 push, also on a RESP2 connection: `>1 +kv-KIND TEXT`. Only attached connections get notices.
  *
  *   blocked                 the request has found nothing, and waits for a key
+ *   paused                  CLIENT PAUSE holds a request. Sent from feature level 10 on
  *   closed REASON           the node closes the connection on purpose, so the proxy closes its client too
  *   goodbye                 the node closes the connection because it stops. No request without a reply has run
  *   at CURSOR               the subscriber has been sent all its messages up to this cursor (message-ids.ts)
@@ -100,10 +101,11 @@ export type Entry = 'resumed' | 'open' | 'locked'
 /** `gap`: the node lacks messages after the cursor. `unsure`: older nodes may have sent messages without numbers. */
 export type Replay = 'complete' | 'gap' | 'unsure'
 
-export type NoticeKind = 'blocked' | 'closed' | 'goodbye' | 'at' | 'next' | 'gap'
+export type NoticeKind = 'blocked' | 'paused' | 'closed' | 'goodbye' | 'at' | 'next' | 'gap'
 
 export const NOTICE_START = '>1\r\n+kv-'
 export const BLOCKED_NOTICE = noticeOf('blocked')
+export const PAUSED_NOTICE = noticeOf('paused')
 
 export function noticeOf(kind: NoticeKind, text?: string): Buffer {
   return Buffer.from(`${NOTICE_START}${text === undefined ? kind : `${kind} ${text}`}\r\n`, 'latin1')

@@ -113,6 +113,10 @@ export class BatchReceiver implements Router, BatchSource {
     return this.#forwarder?.isBlocked ?? false
   }
 
+  get isPaused(): boolean {
+    return this.#forwarder?.isPaused ?? false
+  }
+
   execute(request: Request, out: ReplyWriter): number {
     if (request.argc === 0) return DONE
     if (this.#left > 0) {

@@ -10,7 +10,7 @@
  *
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */
-import {LEVEL_NOTICES, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
+import {LEVEL_10, LEVEL_NOTICES, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
 import {RetrySessions} from '../../protocol/retry-sessions.ts'
 import {requestOf} from '../../resp/request.ts'
 import {awaitAllDeliveries} from '../execution/cluster-wide/delivery.ts'
@@ -136,6 +136,10 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   get getsNotices(): boolean {
     const {cluster, roles} = this.engine
     return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_NOTICES)
+  }
+
+  get reportsPauses(): boolean {
+    return (this.engine.cluster?.map.level ?? LEVEL_10) >= LEVEL_10
   }
 
   get laneDatabase(): number | null {

@@ -39,14 +39,16 @@ export interface Router {
   readonly isWaiting: boolean
   /** True while the session waits for another node's reply to a blocking command. */
   readonly isBlocked: boolean
+  /** True while CLIENT PAUSE holds one of the session's requests on another node. */
+  readonly isPaused?: boolean
   /** True if requests that have not begun must be dropped when the client closes the connection. */
   readonly stopsAtClose: boolean
   /** The total bytes of the replies that wait for an earlier reply. */
   readonly heldBytes?: number
   readonly lanes?: ReplyKeeper | null
   /**
-   * Calls `then` when no forwarded request is unanswered. A request that is blocked on a key is recalled, and gets no
-   * reply.
+   * Calls `then` when no forwarded request is unanswered. A request that is blocked on a key or paused is recalled, and
+   * gets no reply.
    */
   drain(then: () => void): void
   /**

@@ -59,6 +59,8 @@ export const NOTE_BLOCKED = 8
  * of 0.8 ignore this note too.
  */
 export const NOTE_PUBLISHED = 9
+/** CLIENT PAUSE holds the next request. Sent from feature level 10 on. */
+export const NOTE_PAUSED = 10
 
 /** The part of a session's state that the master needs. */
 export interface SessionState {

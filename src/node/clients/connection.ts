@@ -143,12 +143,14 @@ export class Connection implements ClientConnection, Recipient {
   }
 
   /**
-   * Called when the backlog is full. True if the node must keep reading, to notice when a blocked client disconnects.
+   * Called when the backlog is full. True if the node must keep reading, to notice when a blocked or paused client
+   * disconnects.
    */
   #readsOnBlocked(): boolean {
     const {router, session} = this
     const {blocking, restrictions} = this.#pool.engine
-    if (!blocking.has(session) && !(router?.isBlocked && router.stopsAtClose)) return false
+    const isPaused = (session.isPaused && session.entryNode === '') || router?.isPaused
+    if (!isPaused && !blocking.has(session) && !(router?.isBlocked && router.stopsAtClose)) return false
     if (this.#backlog.exceeds(restrictions.requestBytesMax)) this.cutOff('client-query-buffer-limit')
     return true
   }
@@ -390,7 +392,7 @@ export class Connection implements ClientConnection, Recipient {
    */
   kill(): void {
     const {closeReason} = this.session
-    // Do not wait for a forwarded request that CLIENT PAUSE is holding: it would run when the pause ends.
+    // Below feature level 10 a master does not report that CLIENT PAUSE holds a request, which must not run later.
     const isPaused = this.#pool.engine.pause.isOfClient && this.router?.isWaiting && !this.router.isBlocked
     this.#dropWaiting()
     setImmediate(() => (isPaused && closeReason !== null ? this.cutOff(closeReason) : this.end()))

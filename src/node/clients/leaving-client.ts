@@ -1,7 +1,7 @@
 /**
  * A client that has closed its connection, or only its sending side. As in Redis, the requests that the node has read
- * still run, up to the first one that blocks. That can take several turns here, because a request may wait for its
- * bucket or for another node.
+ * still run, up to the first one that blocks or that CLIENT PAUSE holds. That can take several turns here, because a
+ * request may wait for its bucket or for another node.
  */
 import type {Router} from '../../core/routing/host.ts'
 import type {Session} from '../../core/execution/session/session.ts'
@@ -35,7 +35,7 @@ export class LeavingClient {
   /** True while a request of the client must still run or finish. */
   get hasRequests(): boolean {
     const {session, router, isWaiting, isEnding} = this.#connection
-    if (isEnding || session.closesAfterReply || router?.stopsAtClose) return false
+    if (isEnding || session.closesAfterReply || session.isPaused || router?.stopsAtClose) return false
     return router?.isWaiting || (isWaiting && !this.#blocking.isUnanswered(session))
   }
 

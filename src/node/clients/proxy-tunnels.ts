@@ -5,7 +5,9 @@
  * A tunnel does not count as a client, so CLIENT KILL and `timeout` leave it alone. The node answers the proxy's
  * heartbeats but never times out on them, because a proxy that was frozen must find its clients still connected.
  */
+import {isSurelyPermitted, userOf} from '../../core/execution/admission/guard.ts'
 import {parseOpening} from '../../protocol/proxy-talk.ts'
+import {requestOf} from '../../resp/request.ts'
 import {TUNNEL_HEARTBEAT_MS} from '../../tunnel/limits.ts'
 import {TUNNEL_WINDOW_BYTES, Tunnel, type Line} from '../../tunnel/tunnel.ts'
 import {NODE_LOOP} from '../runtime/event-loop.ts'
@@ -17,6 +19,7 @@ import type {Connection, ConnectionPool} from './connection.ts'
 
 /** A proxy that obeys the flow-control window never has this much unread data. Above it the tunnel is closed. */
 const UNREAD_BYTES_MAX = 64 * TUNNEL_WINDOW_BYTES
+const TUNNEL_REQUEST = requestOf('KVBATCH', 'TUNNEL')
 
 export interface TunnelServer extends ConnectionPool {
   readonly forwarding: Dispatcher
@@ -93,10 +96,18 @@ export class ProxyTunnels {
       tunnel.receiveBytes(bytes, length)
       if (now - answeredAt < TUNNEL_HEARTBEAT_MS / 2) return true
       answeredAt = now
-      tunnel.giveCredit()
+      if (this.#isPermitted(connection.session)) tunnel.giveCredit()
+      else connection.transport.destroy()
       return true
     }
     return {receive, endWhenAnswered: onClose, onClose}
+  }
+
+  /** False once the proxy's user could no longer open a tunnel. */
+  #isPermitted(outer: Session): boolean {
+    const {engine} = this.#server
+    const isOn = userOf(engine, outer).rules.isOn
+    return isOn && isSurelyPermitted(engine, outer, engine.table.resolve(TUNNEL_REQUEST)!, TUNNEL_REQUEST)
   }
 
   #accept(stream: Stream, text: string, outer: Session, host: string): void {

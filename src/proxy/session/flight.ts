@@ -41,6 +41,8 @@ export class Flight {
   isRecalled = false
   /** True if the node has reported that this attempt of the request is blocked. So no attempt has popped anything. */
   isBlocked = false
+  /** The number of requests that were in flight when the node reported CLIENT PAUSE, and are still unanswered. */
+  pausedCount = 0
   /** True once any request of this attempt has been answered. */
   hasProgressed = false
   /**
@@ -111,6 +113,7 @@ export class Flight {
   beginOnLanes(count: number, writeCount: number, stamp: number): BatchName | null {
     this.release()
     this.mode = 'batch'
+    this.pausedCount = 0
     if (writeCount === 0) return null
     this.#batch.begin({count, writeCount, stamp, tag: SPREAD_TAG}, this.#host.clock.realMs)
     return this.#batch.nextAttempt(this.#host.clock.realMs)
@@ -126,6 +129,7 @@ export class Flight {
     if (isOfBatch && this.#batch.count > 0) this.#batch.answered(1)
     if (isOfBatch) this.#toldTag = -1
     if (this.#riskyCount > 0) this.#riskyCount--
+    if (this.pausedCount > 0) this.pausedCount--
     this.#waitsSinceMs = -1
     this.hasProgressed = true
     this.isRecalled = this.isMultiRepeated = this.isBlocked = false
@@ -181,6 +185,7 @@ export class Flight {
     const {kind} = head
     this.beganAtMs = this.#host.clock.nowMs
     this.#isClosed = this.hasProgressed = false
+    this.pausedCount = 0
     if (head.mayWait && !(route.hasNotices && takesBatches)) head.hasBlocked = true
     if (this.#transaction.isOpen || kind === 'multi') this.mode = 'transaction'
     else if (this.#batch.doubtCount > 0 || (takesBatches && this.#beginBatch(route, kind))) this.#sendBatch(route)

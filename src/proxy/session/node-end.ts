@@ -229,6 +229,7 @@ export class NodeEnd implements UplinkOwner {
       if (!cursor.announce(text)) this.#talk.noteGap()
     } else if (kind === 'at') cursor.moveTo(text)
     else if (kind === 'gap') this.#talk.noteGap()
+    else if (kind === 'paused') flight.pausedCount = this.#queue.sentCount
     else if (kind === 'closed') owner.cutOff('by_node', `its node has closed it because of ${text}`)
     else if (kind === 'goodbye' && this.uplink.link!.entry !== null) this.uplink.leave('goodbye')
     else if (kind === 'blocked' && this.#awaited !== null) {

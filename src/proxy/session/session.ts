@@ -73,9 +73,13 @@ export class Session implements ChannelListener, Owner {
     this.wake()
   }
 
-  /** True if reading from the client must pause. Behind a blocked command reading goes on, to notice a disconnect. */
+  /**
+   * True if reading from the client must pause. Behind a command that is blocked, or held by CLIENT PAUSE, reading goes
+   * on to notice a disconnect.
+   */
   get #mustPause(): boolean {
-    return (this.#queue.isFull && !this.#queue.head!.hasBlocked) || this.#awaitsLogin
+    const queue = this.#queue
+    return (queue.isFull && !queue.head!.hasBlocked && this.#talk.flight.pausedCount === 0) || this.#awaitsLogin
   }
 
   #takeBacklog(): void {
@@ -231,9 +235,10 @@ export class Session implements ChannelListener, Owner {
     const {head, sentCount} = this.#queue
     if (head === null) return this.#whenIdle()
     // As in Redis, a blocking command that finds an element at once still runs after its client has closed.
-    const isGivenUp = this.#isDraining || (this.#client.hasEnded && head.hasBlocked)
+    const isDropped = this.#client.hasEnded && this.#talk.flight.pausedCount > 0
+    const isGivenUp = this.#isDraining || isDropped || (this.#client.hasEnded && head.hasBlocked)
     const mustNotWait = head.mayWait && isGivenUp && !this.#talk.transaction.isOpen
-    if (mustNotWait && !this.#recall(head)) return this.#end()
+    if (mustNotWait ? !this.#recall(head) : isDropped) return this.#end()
     if (head.kind !== 'quit' || sentCount > 0) return this.#node.send()
     if (this.#node.uplink.link?.reader.isStreaming) return false
     if (!this.#talk.replyMode.mutes(head)) this.#client.write(head.ownReply!)

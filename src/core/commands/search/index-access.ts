@@ -15,6 +15,8 @@ import {PARKED, type CommandPort, type Context} from '../../execution/context.ts
 import {Refusal} from '../../execution/script/shebang.ts'
 import type {Schema} from '../../../search/schema/schema.ts'
 import type {Selector} from '../../execution/acl/selector.ts'
+import type {User} from '../../execution/acl/user.ts'
+import type {Command} from '../../execution/command/command.ts'
 import type {Handler} from '../../execution/handlers.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {Upkeep} from '../../storage/search/upkeep.ts'
@@ -51,12 +53,20 @@ export function ownerOfSession({databases}: CommandPort, {database}: Session): n
 
 export function mayUseIndex(
   {engine, session, command}: Pick<Context, 'engine' | 'session' | 'command'>,
+  schema: Schema,
+  use: 'read' | 'write',
+): boolean {
+  return allowsIndex(userOf(engine, session), {command, database: session.database}, schema, use)
+}
+
+export function allowsIndex(
+  {mayDoAll, selectors}: User,
+  {command, database}: {readonly command: Command; readonly database: number},
   {prefixes}: Schema,
   use: 'read' | 'write',
 ): boolean {
-  const {mayDoAll, selectors} = userOf(engine, session)
   const allows = (selector: Selector): boolean =>
-    selector.allowsCommand(command) && prefixes.every((prefix) => selector.hasAllKeysOf(session.database, use, prefix))
+    selector.allowsCommand(command) && prefixes.every((prefix) => selector.hasAllKeysOf(database, use, prefix))
   return mayDoAll || selectors.some(allows)
 }
 

@@ -17,6 +17,7 @@ import {deleteTask} from './delete-task.ts'
 import {askMasters, writePart} from './fan-out.ts'
 import {
   ERR_INDEX_DENIED,
+  allowsIndex,
   indexNamed,
   mayUseIndex,
   ownerOfSession,
@@ -56,9 +57,12 @@ function taskOf(
       build: upkeep,
       cursors: {own: cursors.count(upkeep), all: cursors.count()},
     })
+  const user = userOf(engine, session)
+  const asked = {command: engine.table.byName.get('ft.aggregate')!, database: session.database}
+  const denial = (): string | null => (allowsIndex(user, asked, schema, 'read') ? null : ERR_INDEX_DENIED)
   return new AggregateTask(schema, args, meter, (result, options, out) => {
     const id = newCursorId(engine.chance(), engine.cluster?.selfIndex ?? 0)
-    cursors.open({id, user: userOf(engine, session).name}, upkeep, result, options, out)
+    cursors.open({id, user: user.name, denial}, upkeep, result, options, out)
   })
 }
 

@@ -71,7 +71,7 @@ function exec(c: Context): void {
  */
 function deniedNow(c: Context): string | null {
   const {session, engine} = c
-  if (userOf(engine, session).mayDoAll || session.entryNode !== '') return null
+  if (userOf(engine, session).mayDoAll) return null
   let why: string | null = null
   eachQueued(session, engine.databases.count, ({command, request}, selected) => {
     why ??= denial(c, command, request, 'multi', session.database === NO_DATABASE ? NO_DATABASE : selected)

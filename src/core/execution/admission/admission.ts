@@ -136,12 +136,14 @@ export function mayAddData({bits}: Command): boolean {
 }
 
 /**
- * Checks AUTH and ACLs, and returns false if the request was refused. Requests from a tunnel were already checked on
- * their entry node.
+ * Checks AUTH and ACLs, and returns false if the request was refused. A master checks a forwarded request again,
+ * because its user may have changed while it waited. It checks a forwarded transaction only at EXEC: after a refused
+ * MULTI, the commands would run one by one.
  */
 function isPermitted(c: Context, command: Command): boolean {
   const {session} = c
-  if (session.entryNode !== '' || isNodeTalk(c)) return true
+  if (isNodeTalk(c)) return true
+  if (session.entryNode !== '' && (session.inTransaction || command.fullName === 'multi')) return true
   if (!session.isAuthenticated)
     return (command.bits & IS_NO_AUTH) !== 0 || isOpenSentinelTalk(c) || refuse(c, 'NOAUTH Authentication required.')
   // Skip the ACL check: clients recognize the standalone port by the error that CLUSTER commands get there.
@@ -279,8 +281,8 @@ function isPaused(c: Context): boolean {
     if (c.session.inTransaction) endTransaction(c)
     reject(c, ERR_NO_MASTER)
   } else {
-    parking.waitForUnpause(c.session)
-    c.verdict = PARKED
+    c.session.isPaused = pause.isOfClient
+    parkUntilWoken(c)
   }
   return true
 }

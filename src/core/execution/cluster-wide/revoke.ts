@@ -1,7 +1,8 @@
 /** Handles the sessions of users that have changed. Most sessions continue under the new rules. */
-import {PATTERN} from '../session/subscriptions.ts'
+import {PATTERN, SUBSCRIBE_COMMANDS} from '../session/subscriptions.ts'
 import {userOf} from '../admission/guard.ts'
 import {CatalogChange} from './catalog-change.ts'
+import type {Selector} from '../acl/selector.ts'
 import type {Session} from '../session/session.ts'
 import type {User} from '../acl/user.ts'
 import type {UserChange} from '../acl/users.ts'
@@ -13,7 +14,8 @@ export function revoke(engine: CommandPort, changes: ReadonlyMap<User, UserChang
     const change = session.isAuthenticated && !session.isOfSentinelPort ? changes.get(user) : undefined
     if (change === undefined) continue
     const isListening = session.subscriptions !== null || session.isMonitor || session.tracking !== null
-    if (change === 'deleted' || (change === 'login' && isListening) || !mayListen(user, session)) close(engine, session)
+    if (change === 'deleted' || (change === 'login' && isListening) || !mayListen(engine, user, session))
+      close(engine, session)
     else if (change === 'login') {
       session.user = null
       session.isAuthenticated = engine.users.isOpen
@@ -21,9 +23,13 @@ export function revoke(engine: CommandPort, changes: ReadonlyMap<User, UserChang
   }
 }
 
-function mayListen(user: User, {subscriptions}: Session): boolean {
+/** True if the user could still start the session's MONITOR, and each of its subscriptions. */
+function mayListen({table}: CommandPort, user: User, {subscriptions, isMonitor}: Session): boolean {
+  const allowing = (name: string): Selector[] =>
+    user.selectors.filter((selector) => selector.allowsCommand(table.byName.get(name)!))
+  if (isMonitor && allowing('monitor').length === 0) return false
   const has = (name: string, kind: number): boolean =>
-    user.selectors.some((selector) => selector.hasChannel(Buffer.from(name, 'latin1'), kind === PATTERN))
+    allowing(SUBSCRIBE_COMMANDS[kind]!).some((one) => one.hasChannel(Buffer.from(name, 'latin1'), kind === PATTERN))
   return subscriptions?.names.every((names, kind) => [...names].every((name) => has(name, kind))) ?? true
 }
 

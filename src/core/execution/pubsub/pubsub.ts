@@ -15,7 +15,7 @@ import {matchesGlob} from '../../../base/glob.ts'
 import {RecentIds, formatCursor, messageId, type Cursor, type Place} from '../../../protocol/message-ids.ts'
 import {noticeOf} from '../../../protocol/proxy-talk.ts'
 import {TO_ALL, TO_CLUSTER_PORT, TO_CLUSTER_SHARD, TO_STANDALONE, TO_STANDALONE_SHARD} from './message.ts'
-import {CHANNEL, PATTERN, SHARD} from '../session/subscriptions.ts'
+import {CHANNEL, PATTERN, SHARD, SUBSCRIBE_COMMANDS} from '../session/subscriptions.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import {ARRIVES, LEAVES} from './moving-subscribers.ts'
 import {Registry, ShardRegistry, subscriptionCount} from './registry.ts'
@@ -26,7 +26,6 @@ import type {Host} from '../host.ts'
 import type {Session} from '../session/session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
-const SUBSCRIBED = ['subscribe', 'psubscribe', 'ssubscribe'] as const
 const UNSUBSCRIBED = ['unsubscribe', 'punsubscribe', 'sunsubscribe'] as const
 
 /** Passes messages on to other nodes. */
@@ -82,7 +81,7 @@ export class PubSub {
   subscribe(session: Session, kind: Kind, name: string, out: ReplyWriter): void {
     if (session.isResubscribing) this.relay?.roster.noteMove(kind, name, ARRIVES)
     this.registry(kind, session).add(session, name)
-    confirm(out, SUBSCRIBED[kind], name, subscriptionCount(session, kind))
+    confirm(out, SUBSCRIBE_COMMANDS[kind], name, subscriptionCount(session, kind))
   }
 
   unsubscribe(session: Session, kind: Kind, name: string, out: ReplyWriter): void {

@@ -20,10 +20,14 @@ export interface CursorName {
   readonly user: string
 }
 
-interface OpenResult extends CursorOptions {
+interface NewCursor extends CursorName {
+  /** Returns the error for a user who could no longer run the cursor's query, or else null. */
+  readonly denial: () => string | null
+}
+
+interface OpenResult extends CursorOptions, NewCursor {
   readonly result: Aggregated
   readonly upkeep: Upkeep
-  readonly user: string
   next: number
   /** Unix ms. */
   usedAt: number
@@ -51,9 +55,9 @@ export class Cursors {
   }
 
   /** Writes the first page. Throws a SearchError if there is no room for the rest. */
-  open(name: CursorName, upkeep: Upkeep, result: Aggregated, options: CursorOptions, out: ReplyWriter): void {
+  open(name: NewCursor, upkeep: Upkeep, result: Aggregated, options: CursorOptions, out: ReplyWriter): void {
     this.#close(name.id)
-    this.#open.set(name.id, {...options, result, upkeep, user: name.user, next: 0, usedAt: 0})
+    this.#open.set(name.id, {...options, ...name, result, upkeep, next: 0, usedAt: 0})
     this.bytes += result.bytes
     this.read(name, null, out)
     if (this.count(upkeep) <= SEARCH_CURSORS_MAX && this.bytes <= SEARCH_CURSOR_BYTES_MAX) return
@@ -65,6 +69,11 @@ export class Cursors {
   read({id, user}: CursorName, count: number | null, out: ReplyWriter): void {
     const cursor = this.#open.get(id)
     if (cursor?.user !== user) return out.error(cursorNotFound(id))
+    const denial = cursor.denial()
+    if (denial !== null) {
+      this.#close(id)
+      return out.error(denial)
+    }
     const {result, next} = cursor
     const end = Math.min(result.rows.length, next + (count ?? cursor.count))
     for (let bytes = 0; cursor.next < end && bytes < PAGE_BYTES_MAX;) bytes += sizeOfValue(result.rows[cursor.next++]!)

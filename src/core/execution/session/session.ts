@@ -100,6 +100,8 @@ export class Session implements Watcher {
   replyMode = REPLY_ON
   /** True if the WAITING request was sent under CLIENT REPLY OFF or SKIP, so that its deferred reply is dropped. */
   isAnswerMuted = false
+  /** True while CLIENT PAUSE holds the session's request on this node. If the client closes, it is dropped. */
+  isPaused = false
   isReadonly = false
   isNoEvict = false
   isNoTouch = false

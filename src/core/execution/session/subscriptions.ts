@@ -8,6 +8,8 @@ export const PATTERN = 1
 /** A sharded channel. It belongs to a bucket, and clients must subscribe on that bucket's master. */
 export const SHARD = 2
 export type Kind = typeof CHANNEL | typeof PATTERN | typeof SHARD
+/** The command that subscribes, by kind. */
+export const SUBSCRIBE_COMMANDS = ['subscribe', 'psubscribe', 'ssubscribe'] as const
 
 export class Subscriptions {
   readonly names: readonly [Set<string>, Set<string>, Set<string>] = [new Set(), new Set(), new Set()]

@@ -295,7 +295,10 @@ export class Parking {
   }
 
   wakePaused(): void {
-    for (const session of this.#paused.splice(0)) this.#host.wake(session)
+    for (const session of this.#paused.splice(0)) {
+      session.isPaused = false
+      this.#host.wake(session)
+    }
   }
 
   /** Starts a job in the background, while the session waits for its reply. `keys` is the result of `keysOf`. */

@@ -19,7 +19,7 @@ import {notePassed} from '../spread/foretell.ts'
 import {endTransaction} from '../../execution/admission/transaction-queue.ts'
 import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
-import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
+import {BLOCKED_NOTICE, PAUSED_NOTICE} from '../../../protocol/proxy-talk.ts'
 import {MessageOrder, type OrderDispatch} from './message-order.ts'
 import {leavesReceiptKey} from '../older/older-attempts.ts'
 import {putBackOf} from './put-back.ts'
@@ -94,13 +94,17 @@ export class Forwarder implements Router, Addressee {
     return this.#sender.exclusive?.kind === 'blocking'
   }
 
+  get isPaused(): boolean {
+    return this.#streams.isPaused
+  }
+
   /**
-   * True if the client is held for a change of master, or really blocked. A blocking command that finds an element at
-   * once is treated like any other request.
+   * True if the client is held for a change of master, paused or really blocked. A blocking command that finds an
+   * element at once is treated like any other request.
    */
   get stopsAtClose(): boolean {
     const {switchPause, getsNotices, loop} = this.#dispatch
-    if (switchPause.has(this.#connection)) return true
+    if (switchPause.has(this.#connection) || this.isPaused) return true
     if (!this.isBlocked) return false
     return this.#hasBlocked || !getsNotices || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
   }
@@ -142,6 +146,7 @@ export class Forwarder implements Router, Addressee {
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
     if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
+    if (verdict === PARKED && session.isPaused && this.#reportsPauses) out.raw(PAUSED_NOTICE)
     if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING)) this.#order.published()
     if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
     // A command with keys does not change its session.
@@ -183,7 +188,7 @@ export class Forwarder implements Router, Addressee {
       return DONE
     }
     if (kind === 'unrepeatable') sender.unanswered.add(request)
-    else this.#add(lastCommand, withNewScript(this.#engine, session.database, lastCommand, request))
+    else this.#add(lastCommand, withNewScript(this.#engine, session, session.database, lastCommand, request))
     return this.#send(session.database, bucket, kind, isExcepted)
   }
 
@@ -226,7 +231,7 @@ export class Forwarder implements Router, Addressee {
     endTransaction({session, effects})
     this.#engine.uncountLast()
     if (tracking !== null) tracking.isExcepted = false
-    const sent = withNewScripts(this.#engine, database, queue)
+    const sent = withNewScripts(this.#engine, session, database, queue)
     if (bucket === MANY_BUCKETS) {
       this.beginScatter(database, isExcepted).addTransaction(sent)
       return DONE
@@ -331,6 +336,27 @@ export class Forwarder implements Router, Addressee {
     this.#whenDrained = then
     this.#passedPieces?.release()
     if (this.isBlocked) this.#recall(then)
+    else if (this.isPaused) this.#dropPaused()
+  }
+
+  /**
+   * A master drops a paused request when its stream closes. Requests for other masters may have run, so the connection
+   * must close without a goodbye.
+   */
+  #dropPaused(): void {
+    this.session.closesAfterReply = true
+    this.#closeStreams()
+    this.#dispatch.loop.afterInput(() => this.#goOn())
+  }
+
+  get #reportsPauses(): boolean {
+    return this.session.proxyToken !== null && this.#dispatch.reportsPauses
+  }
+
+  paused(): void {
+    if (this.#whenDrained !== null) return this.drain(this.#whenDrained)
+    if (this.#reportsPauses) this.#connection.relay(PAUSED_NOTICE, 0, PAUSED_NOTICE.length)
+    this.#connection.progressed?.()
   }
 
   #recall(then: () => void): void {

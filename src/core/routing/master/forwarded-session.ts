@@ -24,6 +24,7 @@ import {
   CONTROL_UNWATCH,
   NOTE_BLOCKED,
   NOTE_HANDED_BACK,
+  NOTE_PAUSED,
   NOTE_PUBLISHED,
   NOTE_REPHRASED,
   NOTE_SPLIT,
@@ -63,6 +64,8 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   #user = DEFAULT_USER
   /** True while the next request waits until the earlier replies have been sent. */
   #isThrottled = false
+  /** True if the entry node has recalled a blocking request that CLIENT PAUSE was holding. */
+  #isRecalled = false
   /** True if the session's transaction has become a hold, and will be answered later. */
   #owesTransaction = false
   /** For each database in which the session may have left a receipt key (older/), the client name in that key. */
@@ -92,12 +95,14 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   execute(request: Request, out: ReplyWriter): number {
     const session = this.#session
     if (session.closesAfterReply) return DONE
+    // This node may have heard of the user later than the entry node.
+    if (session.user === this.#engine.users.nobody) this.#findUser()
     const isOnLane = this.#lane !== null && this.#lane.takesNext()
     if (request.len[0] === 0 && request.argc === 3) return this.#control(request, out)
     this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
     if (this.#isThrottled) return PARKED
     if (isOnLane) return this.#lane!.execute(request, out)
-    if (this.#isStarting) {
+    if (this.#isStarting || this.#isRecalled) {
       this.#writeLast(out, NOTE_HANDED_BACK)
       return DONE
     }
@@ -112,6 +117,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     if (mayHavePublished(this.#engine, session, messages, verdict === WAITING))
       insertNote(out, start, NOTE_PUBLISHED, String(this.#engine.cluster?.selfIndex))
     if (verdict === WAITING) this.#reportBlocked(out)
+    if (verdict === PARKED && session.isPaused && this.#dispatch.reportsPauses) writeNote(out, NOTE_PAUSED)
     // Drop earlier receipts now: the request may block for long, and confirmations would queue up behind it.
     if (verdict === WAITING && attempt !== null) this.#dropReceipts(attempt.request - 1)
     if (verdict !== ELSEWHERE) return verdict
@@ -237,12 +243,16 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     return DONE
   }
 
+  #findUser(): void {
+    const {users} = this.#engine
+    this.#session.user = this.#user === users.root.name ? users.root : (users.named(this.#user) ?? users.nobody)
+  }
+
   #adopt(state: SessionState): void {
     const session = this.#session
-    const {tracking, monitors, users} = this.#engine
-    const {user = DEFAULT_USER} = state
-    session.user = user === users.root.name ? users.root : (users.named(user) ?? users.nobody)
-    this.#user = user
+    const {tracking, monitors} = this.#engine
+    this.#user = state.user ?? DEFAULT_USER
+    this.#findUser()
     session.database = state.database
     session.proto = state.proto
     session.name = state.name
@@ -266,6 +276,8 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
 
   recalled(): void {
     this.#engine.blocking.handBack(this.#session)
+    this.#isRecalled = this.#session.isPaused
+    if (this.#isRecalled) this.#connection.wake()
   }
 
   drained(): void {

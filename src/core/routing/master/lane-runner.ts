@@ -25,9 +25,7 @@ export class LaneRunner implements BatchSource {
   readonly #dispatch: Dispatch
   readonly #connection: ClientConnection
   readonly #runner: BatchRunner
-  /**
-   * True if the sender is a proxy, so that permissions must be checked here. An entry node has already checked them.
-   */
+  /** True if the sender is a proxy, so that no node has looked at the requests yet. */
   readonly #isOfProxy: boolean
   readonly #lane = new LaneHeader()
   readonly #header = new BatchHeader()
@@ -134,6 +132,8 @@ export class LaneRunner implements BatchSource {
     const {engine} = this.#dispatch
     const {session} = this.#connection
     if (engine.isLoading || engine.pause.isRefusing || !engine.databases.of(session.database).isSpread) return false
+    // A lane cannot report that a request is paused, and its sender must drop such a request if the client closes.
+    if (engine.pause.isOfClient) return false
     // Hand back writes that cause notifications, because only the client's own node keeps those in order.
     if (hasWrites && notifiesOfWrites(engine)) return false
     if (!this.#isOfProxy) return true

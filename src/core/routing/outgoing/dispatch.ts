@@ -22,6 +22,8 @@ export interface Dispatch {
   readonly sendsBatches: boolean
   /** True if every master reports that a request has blocked or published. */
   readonly getsNotices: boolean
+  /** True if entry nodes and proxies may be told that CLIENT PAUSE holds a request. */
+  readonly reportsPauses: boolean
   /** The open tunnel to this bucket's master, or null if there is none now. */
   tunnelTo(bucket: number): Tunnel | null
   /** The open tunnels to all other nodes that hold data. */

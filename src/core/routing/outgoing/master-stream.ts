@@ -8,6 +8,7 @@ import {
   CONTROL_STATE,
   NOTE_INVALIDATE,
   NOTE_MESSAGE,
+  NOTE_PAUSED,
   NOTE_PUBLISHED,
   NOTE_SPLIT,
   NOTE_TRANSACTION,
@@ -26,7 +27,7 @@ const HEADER_AT = HEADER_REQUEST.length - BATCH_HEADER_BYTES - '\r\n'.length
 const END_OF_BATCH = controlRequest(CONTROL_BATCH)
 
 export interface MasterStreamOwner {
-  /** Receives a NOTE_INVALIDATE, NOTE_MESSAGE or NOTE_PUBLISHED. */
+  /** Receives a NOTE_INVALIDATE, NOTE_MESSAGE, NOTE_PUBLISHED or NOTE_PAUSED. */
   note(kind: number, body: Buffer): void
   leave(master: MasterStream, isLost: boolean): void
 }
@@ -47,6 +48,8 @@ export class MasterStream implements StreamReader, ReplySink {
   isBatchOpen = false
   /** True if the stream has carried requests since the last check for idleness. */
   wasUsed = false
+  /** True from NOTE_PAUSED until the master answers that request. */
+  isPaused = false
   /**
    * A queue, from `#next` on, of the senders that get the next replies. `#counts` has the number of replies for each.
    */
@@ -89,6 +92,7 @@ export class MasterStream implements StreamReader, ReplySink {
 
   /** Returns the sender that gets the next `count` replies, and removes those from the queue. */
   #take(count: number): Passenger | null {
+    this.isPaused = false
     if (!this.isCarrying) return null
     const passenger = this.#passengers[this.#next]!
     if ((this.#counts[this.#next]! -= count) > 0 || 2 * ++this.#next < this.#passengers.length) return passenger
@@ -167,7 +171,8 @@ export class MasterStream implements StreamReader, ReplySink {
 
   note(note: Buffer): void {
     const {kind, body} = readNote(note)
-    if (kind === NOTE_INVALIDATE || kind === NOTE_MESSAGE || kind === NOTE_PUBLISHED)
+    this.isPaused ||= kind === NOTE_PAUSED
+    if (kind === NOTE_INVALIDATE || kind === NOTE_MESSAGE || kind === NOTE_PUBLISHED || kind === NOTE_PAUSED)
       return this.#owner?.note(kind, body)
     // After a split the rest of the batch gets no reply.
     this.#take(kind === NOTE_TRANSACTION ? 1 : kind === NOTE_SPLIT ? this.runMax : 0)?.note(this, kind, body)

@@ -5,7 +5,7 @@
  * When a stream ends, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
 import {MasterStream, stateOf, type MasterStreamOwner} from './master-stream.ts'
-import {CONTROL_UNWATCH, NOTE_INVALIDATE, NOTE_PUBLISHED, controlRequest} from '../stream-protocol.ts'
+import {CONTROL_UNWATCH, NOTE_INVALIDATE, NOTE_PAUSED, NOTE_PUBLISHED, controlRequest} from '../stream-protocol.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {Origin} from './attempts.ts'
@@ -19,6 +19,8 @@ const UNWATCH = controlRequest(CONTROL_UNWATCH)
 interface Client extends Pick<ClientConnection, 'session' | 'relay' | 'push'> {
   /** Called when a request has published on the node with this index. */
   published?(index: number): void
+  /** Called when CLIENT PAUSE holds a request on its master. */
+  paused?(): void
 }
 
 /** Holds replies back until the earlier requests are answered. */
@@ -45,6 +47,11 @@ export class SessionStreams implements MasterStreamOwner, Origin {
     this.session = client.session
     this.#dispatch = dispatch
     this.#client = client
+  }
+
+  /** True while CLIENT PAUSE holds one of the session's requests on a master. */
+  get isPaused(): boolean {
+    return this.#masters.some(({isPaused}) => isPaused)
   }
 
   /** Schedules the sender's `send` for the end of the turn. */
@@ -91,6 +98,7 @@ export class SessionStreams implements MasterStreamOwner, Origin {
   note(kind: number, body: Buffer): void {
     if (kind === NOTE_INVALIDATE) this.invalidate(body.length === 0 ? null : Buffer.from(body), true)
     else if (kind === NOTE_PUBLISHED) this.#client.published?.(Number(body.toString()))
+    else if (kind === NOTE_PAUSED) this.#client.paused?.()
     else if (this.session.isMonitor) this.#client.push((out) => out.raw(body))
   }
 

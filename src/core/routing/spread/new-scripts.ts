@@ -7,14 +7,21 @@ import {latin1} from '../../../base/latin1.ts'
 import {sha1} from '../../../base/sha1.ts'
 import {SCRIPT_BYTES_MAX} from '../../../constants.ts'
 import {requestOfList, type Request} from '../../../resp/request.ts'
+import {isSurelyPermitted} from '../../execution/admission/guard.ts'
 import {RUNS_SCRIPT, type Command} from '../../execution/command/command.ts'
 import {SHA_CHARS} from '../../execution/script/script-cache.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
-import type {QueuedCommand} from '../../execution/session/session.ts'
+import type {QueuedCommand, Session} from '../../execution/session/session.ts'
 import type {ForwardingEngine} from '../host.ts'
 
 /** The request to forward in place of this one. Its keys are at the same positions. */
-export function withNewScript(engine: ForwardingEngine, database: number, command: Command, request: Request): Request {
+export function withNewScript(
+  engine: ForwardingEngine,
+  session: Session,
+  database: number,
+  command: Command,
+  request: Request,
+): Request {
   const {bits, fullName} = command
   if ((bits & RUNS_SCRIPT) === 0 || !fullName.startsWith('eval') || !hasManyMasters(engine, database)) return request
   const {buf, argc, off, len} = request
@@ -27,12 +34,22 @@ export function withNewScript(engine: ForwardingEngine, database: number, comman
   const source = engine.scripting.newSourceOf(latin1(buf, off[1]!, SHA_CHARS).toLowerCase())
   if (source === undefined) return request
   const rest = Array.from({length: argc - 2}, (_, i) => argument(i + 2))
-  return requestOfList([fullName.replace('sha', ''), Buffer.from(source, 'latin1'), ...rest])
+  const withSource = requestOfList([fullName.replace('sha', ''), Buffer.from(source, 'latin1'), ...rest])
+  // The master checks the permissions again, and the user may have one for EVALSHA only.
+  return isSurelyPermitted(engine, session, engine.table.find(withSource)!, withSource) ? withSource : request
 }
 
-export function withNewScripts(engine: ForwardingEngine, database: number, queue: QueuedCommand[]): QueuedCommand[] {
+export function withNewScripts(
+  engine: ForwardingEngine,
+  session: Session,
+  database: number,
+  queue: QueuedCommand[],
+): QueuedCommand[] {
   if (!hasManyMasters(engine, database)) return queue
-  return queue.map(({command, request}) => ({command, request: withNewScript(engine, database, command, request)}))
+  return queue.map(({command, request}) => ({
+    command,
+    request: withNewScript(engine, session, database, command, request),
+  }))
 }
 
 /** True if the database is spread, and its requests are not passed to the old server of a migration. */

@@ -128,7 +128,7 @@ export class Scatter implements QueueOwner {
    * be split goes to one master, which refuses it.
    */
   add(command: Command, given: Request, bucket: number): void {
-    const request = withNewScript(this.#dispatch.engine, this.database, command, given)
+    const request = withNewScript(this.#dispatch.engine, this.#streams.session, this.database, command, given)
     const last = request.argc - 1
     this.#bytes += request.off[last]! + request.len[last]! - request.off[0]!
     if (bucket === MANY_BUCKETS && isSplit(command)) return this.#addKeys(command, request)

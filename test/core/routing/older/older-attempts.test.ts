@@ -64,6 +64,7 @@ class Entry {
       stamps: new Stamps(),
       sendsBatches: false,
       getsNotices: false,
+      reportsPauses: false,
       tunnelTo: () => this.master.tunnel,
       tunnelsToOthers: () => [],
       wasTooBusy: () => this.isTooBusy,
