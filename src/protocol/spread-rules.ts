@@ -2,6 +2,7 @@
  * The rules of a spread database (base/spread.ts) for requests that cover several buckets. Nodes enforce them, and `kv
  * database check` and `kv migrate` predict their effect.
  */
+import {shortHash} from '../base/sha1.ts'
 
 /** These commands are split by bucket, and so are not atomic. */
 export const SPLIT_COMMANDS: ReadonlySet<string> = new Set([
@@ -41,6 +42,11 @@ export const ERR_TOO_MANY_ARGUMENTS = `ERR a transaction over several buckets ma
 export const ERR_SPREADING = 'TRYAGAIN This database is being spread over all nodes: see kv database list'
 export const ERR_CONVERTING = 'ERR a database is being spread: see kv database list'
 export const ERR_SWAPPED = 'TRYAGAIN The database was spread or swapped while this request waited'
+
+/** ERR_SWAPPED for one request of a batch. A script cannot imitate it, because it does not know the retry session. */
+export function swappedInBatch(session: string): string {
+  return `${ERR_SWAPPED} (batch ${shortHash(session, 12)})`
+}
 
 export function needsAllBuckets(name: string): string {
   return `CROSSSLOT This database is spread, so ${name.toUpperCase()} cannot be part of a transaction or script: send it by itself`

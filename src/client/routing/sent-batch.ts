@@ -14,6 +14,7 @@ import {RECEIPT_MS} from '../../constants.ts'
 import {BatchHeader} from '../../protocol/batch-header.ts'
 import {parseHandBack, runRequest, type HandBack} from '../../protocol/kvbatch.ts'
 import {LostMasters} from '../../protocol/lost-masters.ts'
+import {swappedInBatch} from '../../protocol/spread-rules.ts'
 import type {BorrowedSession, RetrySessions} from '../../protocol/retry-sessions.ts'
 
 /** The positions of a batch are 16 bits, and a node keeps no more than this in flight. */
@@ -140,6 +141,11 @@ export class SentBatch {
   /** Parses a hand-back. Null if the error is the request's own reply. */
   handBackIn(errorText: string): HandBack | null {
     return parseHandBack(this.#id, errorText)
+  }
+
+  /** True if the error means that this request has not run, and must go to a new batch because of SWAPDB. */
+  isSwapRefusal(errorText: string): boolean {
+    return errorText === swappedInBatch(this.#id)
   }
 
   /** Records that the first `count` unanswered requests have their replies, or were given up. */

@@ -7,6 +7,7 @@
  */
 import {Flight} from './flight.ts'
 import {MessageCursor} from './message-cursor.ts'
+import {Postponed} from './postponed.ts'
 import {ABORTED, lineText, MINUS, NO_MASTER, OK, OUTCOME_UNKNOWN, QUEUED, startsWith} from './replies.ts'
 import {RequestQueue, type QueuedRequest} from './request-queue.ts'
 import {ReplyMode} from './reply-mode.ts'
@@ -38,6 +39,7 @@ export class Conversation {
   readonly replyMode = new ReplyMode()
   readonly cursor: MessageCursor
   readonly flight: Flight
+  readonly postponed: Postponed
   readonly client: ClientEnd
   readonly owner: Owner
   /** True if the client has learned its connection's id, which it may use in CLIENT UNBLOCK or REDIRECT. */
@@ -55,6 +57,7 @@ export class Conversation {
     this.owner = owner
     this.cursor = new MessageCursor(host)
     this.flight = new Flight(host, this.queue, this.transaction, this.settings)
+    this.postponed = new Postponed(this.queue, this.flight)
   }
 
   /** Answers the oldest request with this complete reply. */
@@ -67,6 +70,7 @@ export class Conversation {
       if (request.kind === 'exec' && ownReply === null && this.transaction.isAlwaysSpoiled) return this.answer(ABORTED)
       if (this.#closesInstead()) return
     }
+    if (!this.postponed.isEmpty) return this.postponed.keepReply(Buffer.from(bytes.subarray(from, to)))
     if (isError && this.transaction.isOpen && request.kind !== 'multi' && request.kind !== 'watch')
       this.transaction.isAlwaysSpoiled ||=
         !this.flight.isInDoubt || ownReply !== null || MALFORMED.test(lineText(bytes, from, to))
@@ -107,7 +111,8 @@ export class Conversation {
    */
   giveUp(): void {
     const {queue, transaction, flight} = this
-    while (queue.head !== null && queue.head.kind !== 'quit' && !this.owner.isOver) {
+    for (this.postponed.requeue(); queue.head !== null && !this.owner.isOver; this.postponed.requeue()) {
+      if (queue.head.kind === 'quit') break
       const {kind} = queue.head
       const {isOpen} = transaction
       // Let a transaction fail only at EXEC. If MULTI failed, the commands after it would run one by one.

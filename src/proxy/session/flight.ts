@@ -14,6 +14,7 @@
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
+import {ERR_SWAPPED} from '../../protocol/spread-rules.ts'
 import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
 import {ABORT, ABORTED, NO_RECEIVERS, OUTCOME_UNKNOWN, PING, SPOILER, WATCH_FAILED, errorReply} from './replies.ts'
@@ -97,6 +98,13 @@ export class Flight {
   /** Parses an error as a hand-back of the batch. Returns null if the error is the request's own reply. */
   handBackIn(error: string): HandBack | null {
     return this.#batch.count > 0 ? this.#batch.handBackIn(error) : null
+  }
+
+  /** True if SWAPDB has kept the oldest request from running, and it may be sent again after the rest of its flight. */
+  isSwapRefusal(error: string): boolean {
+    if (this.mode === 'batch' && this.#batch.isSwapRefusal(error)) return true
+    const {head, sentCount} = this.#queue
+    return error === ERR_SWAPPED && sentCount === 1 && !head!.command.isScript && this.mode !== 'transaction'
   }
 
   send(route: Route, takesBatches: boolean): void {

@@ -248,11 +248,11 @@ export class NodeEnd implements UplinkOwner {
   }
 
   beginStream(start: Buffer): boolean {
-    const {subscriptions, settings, transaction} = this.#talk
+    const {subscriptions, settings, transaction, postponed} = this.#talk
     const request = this.#awaited
     const role = subscriptions.roleOf(start, 0, start.length, request, settings.protocol)
     const isNeededWhole = request === null || request.putBack !== null || start[0] === MINUS || transaction.hasSettings
-    if (role !== 'message' && (role !== 'reply' || isNeededWhole)) return false
+    if (role !== 'message' && (role !== 'reply' || isNeededWhole || !postponed.isEmpty)) return false
     // Deliver a held pop reply first, because nothing may be written between the pieces of the streamed frame.
     this.#pop.deliver()
     this.#streamed = role === 'reply' ? request : null
@@ -280,6 +280,7 @@ export class NodeEnd implements UplinkOwner {
     const {flight, subscriptions, owner} = this.#talk
     const handBack = flight.handBackIn(error)
     if (handBack !== null) this.#handedBack(handBack)
+    else if (flight.isSwapRefusal(error)) this.#talk.postponed.add()
     else if (error === ERR_LOADING && this.#isQueued(request)) this.#moveTransaction()
     // Pass on a script's error, since a script can return any text. A read-only script may be retried on LOADING.
     else if (

@@ -112,6 +112,15 @@ export class RequestQueue {
     return request
   }
 
+  /** Adds a request before all others. Nothing may be in flight. */
+  addFirst(request: QueuedRequest): void {
+    request.next = this.head
+    this.head = this.unsent = request
+    this.tail ??= request
+    this.#count++
+    this.#bytes += request.length
+  }
+
   /** Replaces the bytes of a request that is not in flight. */
   rewrite(request: QueuedRequest, bytes: Buffer): void {
     this.#bytes += bytes.length - request.length

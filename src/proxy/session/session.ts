@@ -232,6 +232,7 @@ export class Session implements ChannelListener, Owner {
   #step(): boolean {
     if (!this.#backlog.isEmpty) this.#takeBacklog()
     if (this.isOver) return false
+    this.#talk.postponed.requeue()
     const {head, sentCount} = this.#queue
     if (head === null) return this.#whenIdle()
     // As in Redis, a blocking command that finds an element at once still runs after its client has closed.

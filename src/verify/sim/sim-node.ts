@@ -281,7 +281,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     )
   }
 
-  push(): void {}
+  push(_session: Session, _write: (out: ReplyWriter) => void): void {}
 
   override exit(reason: string): void {
     this.#o.trace(`${this.id.slice(0, 4)} exits: ${reason}`)

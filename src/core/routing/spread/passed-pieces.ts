@@ -11,7 +11,7 @@
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBack} from '../../../protocol/kvbatch.ts'
-import {ERR_SWAPPED} from '../../../protocol/spread-rules.ts'
+import {swappedInBatch} from '../../../protocol/spread-rules.ts'
 import {MANY_BUCKETS, type Session} from '../../execution/session/session.ts'
 import {spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
 import {PassedAttempts} from '../sender/passed-attempts.ts'
@@ -100,9 +100,9 @@ export class PassedPieces {
     const isPartial = rest.some((slot) => slot.hasRun)
     const {databases} = this.#dispatch.engine
     const isSwapped = databases.of(this.#attempt.header.database).tag !== SPREAD_TAG
-    // After SWAPDB the request cannot run in this batch, nor begin a new one, because part of the rest has run.
+    // After SWAPDB the request cannot run in this batch, nor be handed back with the rest, of which a part has run.
     if (isPartial && isSwapped && handBacks.every(isUnserved))
-      return errorReply(hasRun ? ERR_OUTCOME_UNKNOWN : ERR_SWAPPED)
+      return errorReply(hasRun ? ERR_OUTCOME_UNKNOWN : swappedInBatch(this.#attempt.header.session))
     const reason = GRAVEST.find((one) => all.some((other) => other.reason === one)) ?? (isPartial ? 'back' : 'unserved')
     this.#attempt.end(
       reason,

@@ -35,6 +35,8 @@ export class SimConnection implements ClientConnection {
   /** The requests that are not executed yet. `#verdict` is the result of the last attempt. */
   readonly #requests: Request[] = []
   #verdict = DONE
+  /** While a request runs: the pushes that must follow its reply. */
+  #pushes: Buffer[] | null = null
   readonly #replies: {readonly bytes: Buffer; readonly barrier: Barrier | null}[] = []
 
   constructor(owner: ConnectionOwner, session: Session, outlet: Outlet) {
@@ -66,8 +68,11 @@ export class SimConnection implements ClientConnection {
     this.#verdict = DONE
     while (this.#verdict === DONE && this.#requests.length > 0 && !session.closesAfterReply && !outlet.isDestroyed) {
       const start = out.pos
+      this.#pushes = []
       this.#verdict = this.router!.execute(this.#requests[0]!, out)
       if (this.#verdict === DONE) this.router!.lanes?.keepReply(out, start)
+      for (const push of this.#pushes) out.raw(push)
+      this.#pushes = null
       if (this.#verdict !== PARKED) this.#requests.shift()
     }
     this.router!.beforeSeal?.()
@@ -83,8 +88,11 @@ export class SimConnection implements ClientConnection {
     this.#reply(Buffer.concat(pieces), null)
   }
 
-  push(): void {
-    throw new Error('the workload neither subscribes nor tracks keys')
+  push(write: (out: ReplyWriter) => void): void {
+    const out = new ReplyWriter(REPLY_BYTES)
+    write(out)
+    if (this.#pushes === null) this.#reply(out.take(), null)
+    else this.#pushes.push(out.take())
   }
 
   #reply(bytes: Buffer, barrier: Barrier | null): void {

@@ -152,6 +152,10 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
     super.completeWith(session, this.#connections.get(session)?.router!.frame?.(pieces) ?? pieces)
   }
 
+  override push(session: Session, write: (out: ReplyWriter) => void): void {
+    this.#connections.get(session)?.push(write)
+  }
+
   override wake(session: Session): void {
     this.#loop.afterReads(() => this.#connections.get(session)?.wake())
     super.wake(session)
