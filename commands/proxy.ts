@@ -72,10 +72,10 @@ export default class ProxyCommand extends BaseCommand {
       description: "What a client gets when its write may or may not have run. Default: the cluster's setting.",
     })(),
     'on-message-gap': Flags.option({
-      options: ['resubscribe', 'close'] as const,
-      default: 'resubscribe' as const,
+      options: ['close', 'resubscribe'] as const,
+      default: 'close' as const,
       description:
-        'What the proxy does when the node of a subscriber is lost. Only with close can the client notice a gap.',
+        'What the proxy does with a subscriber that may have missed messages. With resubscribe, the client cannot tell.',
     })(),
     'allow-open': Flags.boolean({
       description:

@@ -203,7 +203,7 @@ export class Engine {
     this.events = new Events(this, options.now)
     this.waits = new Waits(host, this.faults)
     this.roles = new Roles(this.parking, roleListener(this))
-    this.pubsub = new PubSub(host)
+    this.pubsub = new PubSub(host, () => this.#runningSession)
     this.sentinel = new SentinelWatch(this, host)
     this.blocking = new Blocking(host, this.effects.watches, new FencedRequests(this))
     this.tracking = new Tracking(this, this.effects.watches)
@@ -239,6 +239,11 @@ export class Engine {
 
   followMap(map: ClusterMap, self: MemberInfo): void {
     followMap(this, map, self)
+  }
+
+  /** The session whose request is running, also in a step of a hold. Null during other background work. */
+  get #runningSession(): Session | null {
+    return this.waits.isInRequest || this.parking.stepping !== null ? this.#context.session : null
   }
 
   /** The command that was executed last. Use this only after a command has run. */

@@ -8,7 +8,7 @@
  *   MESSAGE name attempt publisher generation
  *                               no reply. Names the next request, so that its messages arrive once however often it
  *                               runs
- *   REPLAY cursor ageMs         sends the messages that the subscriber has missed. The reply is a `Replay`
+ *   REPLAY cursor ageMs [proof] sends the messages that the subscriber has missed. The reply is a `Replay`
  *   TUNNEL                      after its reply the connection is a tunnel (tunnel/). Each stream begins with an
  *                               `Opening`
  *   ACTIVE command              no reply. The client has run this command on a lane
@@ -23,9 +23,10 @@
  *   closed REASON           the node closes the connection on purpose, so the proxy closes its client too
  *   goodbye                 the node closes the connection because it stops. No request without a reply has run
  *   at CURSOR               the subscriber has been sent all its messages up to this cursor (message-ids.ts)
+ *   proof PROOF             the `proof` for REPLAY, from feature level 10 on (core/execution/pubsub/proxied-subscribers.ts)
  *   next ORIGIN NUMBER [ID [PUBLISHER GENERATION]]
  *                           the place, id and publisher of the message that follows
- *   gap                     the node has missed messages of another node
+ *   gap                     the node may have missed messages of another node
  */
 import {DATABASES_MAX} from '../constants.ts'
 import type {ClientLimits} from './client-limits.ts'
@@ -52,6 +53,8 @@ export interface NodeStatus {
   readonly hasNotices: boolean
   /** The node cannot reach a master that the leader still hears, so no failover will help its clients. */
   readonly missesMaster: boolean
+  /** The node has lost contact with the majority, so its subscribers get no messages. Nodes of 0.9 do not send it. */
+  readonly isCutOff?: boolean
   readonly limits: ClientLimits
   /** The index of the spread database, if its plain requests may take lanes now. */
   readonly laneDatabase?: number | null
@@ -101,7 +104,7 @@ export type Entry = 'resumed' | 'open' | 'locked'
 /** `gap`: the node lacks messages after the cursor. `unsure`: older nodes may have sent messages without numbers. */
 export type Replay = 'complete' | 'gap' | 'unsure'
 
-export type NoticeKind = 'blocked' | 'paused' | 'closed' | 'goodbye' | 'at' | 'next' | 'gap'
+export type NoticeKind = 'blocked' | 'paused' | 'closed' | 'goodbye' | 'at' | 'proof' | 'next' | 'gap'
 
 export const NOTICE_START = '>1\r\n+kv-'
 export const BLOCKED_NOTICE = noticeOf('blocked')

@@ -63,7 +63,7 @@ export interface Counts {
   unknownOutcomes: number
   noMasterErrors: number
   putBacks: number
-  /** How often a subscriber may have missed messages and stayed connected. */
+  /** How often a subscriber may have missed messages. */
   gaps: number
   /** Clients that the proxy has disconnected, by reason. */
   readonly disconnects: Record<DisconnectReason, number>
@@ -96,7 +96,7 @@ export function newCounts(): Counts {
 export interface Policy {
   /** How to report a write whose outcome is unknown. If null, the cluster's setting applies. */
   readonly onUnknownOutcome: OnUnknownOutcome | null
-  /** Whether a subscriber whose node is lost is resubscribed on another node, or disconnected. */
+  /** Whether a subscriber that may have missed messages stays connected, or is disconnected. */
   readonly onMessageGap: 'resubscribe' | 'close'
   /** If true, remote clients may use a node that trusts the proxy and asks for no password (--allow-open). */
   readonly allowsOpen: boolean

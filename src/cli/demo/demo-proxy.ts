@@ -15,7 +15,7 @@ export async function startDemoProxy(nodes: readonly DemoNode[], port: number, s
   const proxy = await startProxy(
     {
       ...{nodes: standaloneAddresses(nodes), access: {}, onUnknownOutcome: null, allowsOpen: false, maxClients: 10_000},
-      onMessageGap: 'resubscribe',
+      onMessageGap: 'close',
       ...{hosts: [HOST], port: (await isPortFree(port)) ? port : 0, socket: null, admin: null, tls: null, drainMs: 0},
     },
     SILENT_LOG,

@@ -8,6 +8,8 @@ import type {Request} from '../../resp/request.ts'
 export interface Client {
   /** Negative on the cluster port. */
   readonly database: number
+  /** The number of a published message that the session's next replies must wait for, or 0. The gate resets it. */
+  awaitedMessage: number
 }
 
 /** The positions of a command's keys among its arguments. */

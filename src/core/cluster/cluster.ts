@@ -50,7 +50,7 @@ import type {Link} from './peer/link.ts'
 import type {Journal} from './replication/journal.ts'
 import type {Roles} from './replication/roles.ts'
 import type {Member, MemberInfo} from './map/member.ts'
-import type {ClusterEngine, MessageRelay, MoveListener} from './engine-port.ts'
+import type {ClusterEngine, MessageRelay, MoveListener, RelayContext} from './engine-port.ts'
 
 export class Cluster {
   readonly self: MemberInfo
@@ -124,7 +124,7 @@ export class Cluster {
     this.#notices = engine.openMoveNotices()
     const ordered: LinkOwner['ordered'] = (link, index, type, body) => this.#inbox.receive(link, index, type, body)
     this.links = new Links((id, incarnation) => makeLink(this, {host, calls, events, ordered}, id, incarnation))
-    this.relay = engine.openRelay({...shared, links: this.links, self, host})
+    this.relay = engine.openRelay({...shared, links: this.links, self, host, standing: () => this.#standing})
     this.eviction = new SharedEviction(engine, shared)
     this.roles = engine.roles
     this.sets = new ReplicaSets(effects, shared.linkOf)
@@ -203,6 +203,10 @@ export class Cluster {
 
   get hasLease(): boolean {
     return this.#now < this.gate.leaseUntil
+  }
+
+  get #standing(): ReturnType<RelayContext['standing']> {
+    return this.isGone ? 'gone' : !this.isAdmitted ? 'starting' : this.hasLease ? 'leased' : 'unleased'
   }
 
   /**
@@ -310,7 +314,8 @@ export class Cluster {
   tick(now: number): void {
     this.#advance(now)
     this.stalls.tick(this.#now)
-    if (!this.isGone) this.#tickMember()
+    if (this.isGone) this.relay.tick(this.#now)
+    else this.#tickMember()
     this.#cutOff.tick(this, this.#engine.parking)
   }
 
@@ -339,6 +344,7 @@ export class Cluster {
    * is given, group commit may hold back records that no reply depends on yet.
    */
   record(now?: number): void {
+    this.relay.sendMessages()
     const bytes = now !== undefined && this.#engine.hasGroupCommit ? this.sets.delayableBytes : 0
     if (!this.gate.groupCommit.gathers(bytes, now ?? 0)) this.sets.flush()
     this.journal?.flush()
@@ -353,6 +359,7 @@ export class Cluster {
     this.eviction.flush(this.#now)
     if (this.replica.hasWork || this.#engine.parking.hasWork) this.#engine.host.requestWork()
     for (const link of this.links.all) link.endTurn(this.#now)
+    this.gate.confirmedMessage = this.relay.confirmed
     this.gate.progress(this.#now)
     this.syncs.flush()
     this.#engine.waits.look('turn')

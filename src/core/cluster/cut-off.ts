@@ -6,6 +6,8 @@
  *                         other node. A cluster client's request is parked, because the lease may still return.
  *   STRANDED_MS           Cluster clients get CLUSTERDOWN, which makes them ask other nodes.
  *   DATABASE_PATIENCE_MS  It disconnects the sessions whose requests it has executed but not confirmed.
+ *
+ * Any node also disconnects a publisher whose message has not been confirmed after DATABASE_PATIENCE_MS.
  */
 import type {ParkedWork} from './clients.ts'
 import type {Stalls} from './peer/stalls.ts'
@@ -17,7 +19,7 @@ const CUT_OFF_MS = 300
 const STRANDED_MS = 2_000
 
 interface CutOffContext {
-  readonly gate: Pick<Gate, 'leaseUntil' | 'isLeaseIgnored' | 'abortWhere'>
+  readonly gate: Pick<Gate, 'leaseUntil' | 'isLeaseIgnored' | 'abortWhere' | 'awaitsMessages' | 'confirmedMessage'>
   readonly roles: Pick<Roles, 'isCutOff' | 'clusterRequests' | 'servingCount'>
   readonly stalls: Stalls
   /** Monotonic ms. */
@@ -43,8 +45,13 @@ export class CutOffWatch {
     const before = roles.clusterRequests
     roles.clusterRequests = isStranded ? 'refuse' : isUnsure ? 'park' : 'run'
     if (before === 'park' && roles.clusterRequests !== 'park') parking.wakePaused()
-    if (stalls.hasWaitedTooLong(this.#leasedAt, now)) gate.abortWhere(() => true)
+    if (stalls.hasWaitedTooLong(this.#leasedAt, now)) gate.abortWhere(({needsLease}) => needsLease)
     // Standalone clients have no other node to ask, so they are also released by a node that serves no bucket.
-    if (stalls.hasWaitedTooLong(leaseUntil, now)) gate.abortWhere(({database}) => database >= 0)
+    if (stalls.hasWaitedTooLong(leaseUntil, now))
+      gate.abortWhere(({needsLease, session}) => needsLease && session.database >= 0)
+    if (gate.awaitsMessages)
+      gate.abortWhere(
+        ({message, sealedAt}) => message > gate.confirmedMessage && stalls.hasWaitedTooLong(sealedAt, now),
+      )
   }
 }

@@ -6,6 +6,7 @@ import type {Links} from './peer/links.ts'
 import type {Link} from './peer/link.ts'
 import type {PeerCalls} from './peer/calls.ts'
 import type {Events} from './events/events.ts'
+import type {Stalls} from './peer/stalls.ts'
 import type {Eviction} from './reclaim/eviction.ts'
 import type {Gate} from './replication/gate.ts'
 import type {Roles} from './replication/roles.ts'
@@ -16,15 +17,22 @@ export interface RelayContext {
   readonly links: Links
   readonly self: MemberInfo
   readonly host: Pick<ClusterHost, 'queuedBytes' | 'flushSoon'>
+  readonly stalls: Pick<Stalls, 'ago'>
   /** Monotonic ms. */
   now(): number
   map(): ClusterMap
+  /** `starting`: the cluster map does not list this process yet. `gone`: it has left the cluster. */
+  standing(): 'starting' | 'leased' | 'unleased' | 'gone'
 }
 
 /** Carries published messages and subscription lists between nodes. */
 export interface MessageRelay {
   receive(link: Link, type: number, body: Buffer): void
+  /** Sends the messages that this node has published so far. `flush` does that too. */
+  sendMessages(): void
   flush(): void
+  /** The number up to which this node's messages are safe to acknowledge. */
+  readonly confirmed: number
   /** `now` is in monotonic ms. */
   tick(now: number): void
   readonly roster: {receive(link: Link, body: Buffer): void; isListening(link: Link): boolean}

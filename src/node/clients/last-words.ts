@@ -14,5 +14,5 @@ export function lastWords(session: Session, pubsub: PubSub, owesReply: boolean):
   if (owesReply || closesAfterReply) return []
   if (proxyToken === null) return proto === 3 && capabilities.includes(GOODBYE) ? [noticeOf('goodbye')] : []
   pubsub.handOver(session)
-  return [...(subscriptions === null ? [] : [pubsub.cursorNotice]), noticeOf('goodbye')]
+  return [...(subscriptions === null ? [] : [pubsub.proxied.cursorNotice]), noticeOf('goodbye')]
 }

@@ -45,7 +45,11 @@ export class Endpoint {
   }
 
   get isGood(): boolean {
-    return this.health === 'answers' && this.state === 'up' && !this.missesMaster
+    return this.health === 'answers' && this.state === 'up' && !this.missesMaster && !this.isCutOff
+  }
+
+  get isCutOff(): boolean {
+    return this.status?.isCutOff === true
   }
 
   get missesMaster(): boolean {

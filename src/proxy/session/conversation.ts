@@ -133,10 +133,10 @@ export class Conversation {
     transaction.lose()
   }
 
-  /** Called when the subscriber may have missed messages. Disconnects it or counts the gap, depending on the policy. */
+  /** Called when the subscriber may have missed messages. Disconnects it, unless the policy forbids that. */
   noteGap(): void {
+    this.#host.counts.gaps++
     if (this.#host.policy.onMessageGap === 'close') this.owner.disconnect('gap', 'it may have missed messages')
-    else this.#host.counts.gaps++
   }
 
   #closesInstead(): boolean {

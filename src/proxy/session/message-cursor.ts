@@ -23,6 +23,8 @@ export class MessageCursor {
   #left: Cursor | null = null
   /** When a node last sent a whole cursor, by the clock's `realMs`. */
   #takenAtMs = 0
+  /** The last proof of the subscriptions that a node has sent. Null below feature level 10. */
+  #proof: string | null = null
   #next: Announced | null = null
   /** The decision for the announced message. A dropped message advances the cursor, and an ignored one does not. */
   #verdict: 'deliver' | 'drop' | 'ignore' = 'deliver'
@@ -35,6 +37,16 @@ export class MessageCursor {
     this.#host = host
   }
 
+  /** True if the nodes keep acknowledged messages through a failure, and say so when they cannot. */
+  get isReliable(): boolean {
+    return this.#proof !== null
+  }
+
+  /** Handles the notice `proof`. Before the replay it would prove only the restored subscriptions. */
+  keepProof(text: string): void {
+    if (!this.#awaitsReplay) this.#proof = text
+  }
+
   /**
    * Called for a new connection. Returns the REPLAY request to send after the subscriptions, or null if there is none.
    */
@@ -44,7 +56,8 @@ export class MessageCursor {
     this.#next = null
     this.#awaitsReplay = cursor !== null
     const ageMs = Math.ceil(this.#host.clock.realMs - this.#takenAtMs) + TRAVEL_MS
-    return cursor && encodeRequest(['KVBATCH', 'REPLAY', formatCursor(cursor), String(ageMs)])
+    const proof = this.#proof === null ? [] : [this.#proof]
+    return cursor && encodeRequest(['KVBATCH', 'REPLAY', formatCursor(cursor), String(ageMs), ...proof])
   }
 
   /** Called when the node has answered the REPLAY request. The missed messages follow. */

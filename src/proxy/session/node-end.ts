@@ -228,6 +228,7 @@ export class NodeEnd implements UplinkOwner {
     if (kind === 'next') {
       if (!cursor.announce(text)) this.#talk.noteGap()
     } else if (kind === 'at') cursor.moveTo(text)
+    else if (kind === 'proof') cursor.keepProof(text)
     else if (kind === 'gap') this.#talk.noteGap()
     else if (kind === 'paused') flight.pausedCount = this.#queue.sentCount
     else if (kind === 'closed') owner.cutOff('by_node', `its node has closed it because of ${text}`)
@@ -364,9 +365,10 @@ export class NodeEnd implements UplinkOwner {
     if (isShakingHands) return
     this.#host.counts[isPlanned ? 'moves' : 'losses']++
     if (reader.isStreaming) return owner.disconnect('cut_reply', 'its node was lost in the middle of a long reply')
-    const canResume = subscriptions.canResume && (isPlanned || this.#host.policy.onMessageGap === 'resubscribe')
-    if ((subscriptions.isActive && !canResume) || settings.tracking === 'redirected')
+    if ((subscriptions.isActive && !subscriptions.canResume) || settings.tracking === 'redirected')
       return owner.disconnect('gap', 'it may have missed messages')
+    if (subscriptions.isActive && !isPlanned && !this.#talk.cursor.isReliable) this.#talk.noteGap()
+    if (owner.isOver) return
     if (settings.isIncomplete) return owner.disconnect('login', 'it has too many settings to repeat')
     this.owesInvalidation = settings.tracking === 'on' && settings.protocol === 3
     if (this.owesInvalidation) client.write(INVALIDATE_ALL)

@@ -3,9 +3,9 @@
  * subscribes, monitors or tracks. SUBSCRIBE gets one confirmation for each channel. UNSUBSCRIBE without a channel gets
  * one for each subscription, and the counts in the confirmations show which is the last.
  *
- * It also keeps the channels, so that the next connection can subscribe to them. Disconnecting the client instead would
- * reveal the gap, but a Celery worker then closes its other connections too, and loses the job that one of them has
- * popped.
+ * It also keeps the channels, so that the next connection can subscribe to them. A subscriber must not be
+ * disconnected unless it may have missed a message: a Celery worker then closes its other connections too, and loses
+ * the job that one of them has popped.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import type {QueuedRequest} from './request-queue.ts'

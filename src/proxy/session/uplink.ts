@@ -24,6 +24,8 @@ import type {Conversation} from './conversation.ts'
 const HELLO_MS = 5_000
 /** A published message may still be in transit between two nodes for this long after PUBLISH was answered. */
 const DELIVERY_MS = 2_000
+/** A subscriber has a gap once this many nodes in a row have lacked messages for it. */
+const REPLAY_TRIES = 3
 /** Sent to undo the automatic login that the proxy's certificate may have caused. */
 const RESET = encodeRequest(['RESET'])
 const PROTECTED = errorReply(
@@ -61,6 +63,8 @@ export class Uplink implements ChannelListener {
   #awaited: ((text: string, isError: boolean) => void)[] = []
   /** The number of upcoming replies to discard. */
   #skipCount = 0
+  /** How many nodes in a row have lacked messages for this subscriber. */
+  #gapCount = 0
   /** How often a node at `maxclients` has rejected this new client. Null once a node has accepted it. */
   #fullCount: number | null = 0
 
@@ -115,13 +119,23 @@ export class Uplink implements ChannelListener {
     const {cursor, owner} = this.#talk
     for (const request of requests) this.#ask(request, (text, isError) => isError && this.#refused(text))
     const replay = cursor.resume(requests.length > 0 && endpoint.status !== null)
-    if (replay === null) return void (requests.length > 0 && this.#talk.noteGap())
+    if (replay === null)
+      return void (requests.length > 0 && (this.#hadGoodbye || cursor.isReliable) && this.#talk.noteGap())
     this.#ask(replay, (text) => {
+      const isComplete = (text as Replay) === 'complete'
+      // A node that has just started lacks messages that the others still have.
+      if (!isComplete && cursor.isReliable && this.#hasOtherNode(endpoint) && ++this.#gapCount < REPLAY_TRIES)
+        return this.leave()
+      this.#gapCount = 0
       cursor.replayBegins()
       // After a planned stop, a gap always disconnects the subscriber, whatever the policy, so that it is not silent.
       if (this.#hadGoodbye && (text as Replay) === 'gap') owner.disconnect('gap', 'its next node lacks messages')
-      else if (!this.#hadGoodbye || (text as Replay) !== 'complete') this.#talk.noteGap()
+      else if (!isComplete && (this.#hadGoodbye || cursor.isReliable)) this.#talk.noteGap()
     })
+  }
+
+  #hasOtherNode(endpoint: Endpoint): boolean {
+    return this.#host.nodes.endpoints.values().some((one) => one.isGood && (one !== endpoint || one.nodeCount !== 1))
   }
 
   /**
@@ -186,6 +200,16 @@ export class Uplink implements ChannelListener {
     if (link.isShakingHands && clock.nowMs - link.openedAtMs > CONNECT_MS) this.leave()
     else if (link.endpoint.isDead && nodes.hasGood && !this.#waitsForBusy(link)) this.leave()
     else if (link.endpoint.missesMaster && nodes.hasGood && this.#canRepeat(link)) this.leave()
+    else if (link.endpoint.isCutOff && nodes.hasGood && (this.#canRepeat(link) || this.#canResubscribe(link)))
+      this.leave()
+  }
+
+  /** True if the client is a subscriber that another node could serve without a gap. */
+  #canResubscribe({reader}: Link): boolean {
+    const {flight, subscriptions, cursor} = this.#talk
+    return (
+      subscriptions.isActive && subscriptions.canResume && cursor.isReliable && !flight.isRisky && !reader.isStreaming
+    )
   }
 
   /** True if requests are in flight, and another node could answer them instead. */

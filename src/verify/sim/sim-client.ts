@@ -118,7 +118,7 @@ export function parseReplies(text: string): Reply[] {
     const rest = line.slice(1)
     if (line.startsWith('-')) return new Error(rest)
     if (line.startsWith(':')) return Number(rest)
-    if (line.startsWith('*')) return rest === '-1' ? null : Array.from({length: Number(rest)}, next)
+    if (/^[*>]/.test(line)) return rest === '-1' ? null : Array.from({length: Number(rest)}, next)
     if (line.startsWith('$')) return rest === '-1' ? null : lines[at++]!
     return rest
   }

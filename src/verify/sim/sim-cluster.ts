@@ -39,6 +39,8 @@ export interface SimulationOptions {
   readonly isStandalone?: boolean
   /** With `isStandalone`: database 0 is spread. */
   readonly isSpread?: boolean
+  /** With `isStandalone`: the nodes name their port in the cluster map, and so exchange counts of subscribers. */
+  readonly hasSubscribers?: boolean
   /** With `isStandalone`: restores, a conversion and migrations run beside writers in all databases. */
   readonly hasFences?: boolean
   /** Kinds of operations, or all. */

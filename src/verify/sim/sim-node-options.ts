@@ -28,6 +28,8 @@ export interface SimNodeOptions {
   readonly turnMs: number
   /** Lowers the thresholds, so that small scripts and transactions take the code path of long ones. */
   readonly isLong: boolean
+  /** As in `SimulationOptions`. */
+  readonly hasSubscribers: boolean
   readonly trace: (text: string) => void
   /** Unix ms, whole. */
   readonly wallMs: () => number

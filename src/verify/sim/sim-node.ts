@@ -81,6 +81,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
       peerPort: port + 10_000,
       isVoterOnly: log !== null,
       ...(log && {log: log.mode}),
+      ...(options.hasSubscribers && {standalonePort: port + 1_000}),
       ...((log ?? journal) && {hasDataDir: true}),
     }
     const common = {self, seed: random.next32(), now: this.#clock(), state, injectedBugs}

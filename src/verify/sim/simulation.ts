@@ -241,6 +241,7 @@ export class Simulation implements SimCluster {
       workBudget: this.options.workBudget ?? (this.options.isLong ? LONG_WORK_BUDGET : 2_000),
       turnMs: this.options.turnMs ?? 0,
       isLong: this.options.isLong ?? false,
+      hasSubscribers: this.options.hasSubscribers ?? false,
       trace: (text) => this.trace(text),
       wallMs: () => this.wallClocks.ofNode(i),
       clock: new SimClock(this.schedule, 0.995 + random.below(100) / 10_000, random.below(1_000_000)),

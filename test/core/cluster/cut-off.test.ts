@@ -5,10 +5,11 @@ import {CutOffWatch} from '../../../src/core/cluster/cut-off.ts'
 import {Stalls} from '../../../src/core/cluster/peer/stalls.ts'
 import {incarnation, makeMap, nodeId} from './make.ts'
 import type {Client} from '../../../src/core/cluster/clients.ts'
+import type {Barrier} from '../../../src/core/cluster/replication/gate.ts'
 import type {Roles} from '../../../src/core/cluster/replication/roles.ts'
 
-const CLUSTER_CLIENT: Client = {database: -1}
-const STANDALONE_CLIENT: Client = {database: 0}
+const CLUSTER_CLIENT: Client = {database: -1, awaitedMessage: 0}
+const STANDALONE_CLIENT: Client = {database: 0, awaitedMessage: 0}
 
 /** A master whose lease ends at time 0, with a delayed reply for a client of each port. */
 class Master {
@@ -22,8 +23,10 @@ class Master {
   readonly gate = {
     leaseUntil: 0,
     isLeaseIgnored: false,
-    abortWhere: (isMeant: (client: Client) => boolean): void => {
-      this.waiting = this.waiting.filter((client) => !isMeant(client))
+    awaitsMessages: false,
+    confirmedMessage: 0,
+    abortWhere: (isMeant: (barrier: Barrier) => boolean): void => {
+      this.waiting = this.waiting.filter((session) => !isMeant({session, needsLease: true} as Barrier))
     },
   }
   readonly #watch = new CutOffWatch()

@@ -62,6 +62,9 @@ function barrier(): Barrier {
   return {
     session: new Session(1, 'client', 'here', 0, true),
     buckets: [],
+    needsLease: true,
+    message: 0,
+    sealedAt: 0,
     unproven: [],
     ticket: 0,
     isOpen: false,

@@ -49,7 +49,7 @@ test.each([
   const [sent, got]: [string[], string[]] = [[], []]
   const {violations} = runScenario({
     name: 'messages during a leave',
-    options: OPTIONS,
+    options: {...OPTIONS, hasSubscribers: true},
     *script(stage) {
       const route = yield* Route.open(stage)
       const nodes: Record<Role, number> = {entry: route.entry, master: route.master, subscriber: route.replica}
@@ -59,8 +59,6 @@ test.each([
         line.write(encode(PUBLISHES_ON[on](sent.at(-1)!)))
         yield stage.must('the publisher has its reply', () => line.replies.length === sent.length, ANSWER_MS)
       }
-      // Simulated nodes send no subscriber reports, from which real ones learn that a peer is listening.
-      for (const {cluster} of stage.sim.nodes.values()) cluster.relay.roster.isListening = () => true
       listen(stage, nodes.subscriber, got)
       slowDown(stage, nodes[slow], nodes.subscriber)
       stage.leave(nodes[leaver])

@@ -13,7 +13,7 @@ test('each write runs once and in its order, in one of the two databases, and no
     options: SPREAD,
     *script(stage) {
       const route = new Route(stage, 0)
-      const keys = stage.sim.bucketsInPlay.slice(0, 40).map(keyOfBucket)
+      const keys = stage.sim.bucketsInPlay.map(keyOfBucket).filter((key) => !/^\{\d\d?\}/.test(key))
       const client = new SimProxy(stage).client('PING')
       const admin = route.connect(route.entry, 1)
       yield stage.until('the client has a node', () => client.replies.splice(0).length > 0)

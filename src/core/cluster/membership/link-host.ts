@@ -7,17 +7,18 @@ import {
   MESSAGE_APPLIED,
   MESSAGE_AWAITED,
   MESSAGE_CALL,
-  MESSAGE_FSYNC,
-  MESSAGE_FSYNCED,
   MESSAGE_EVICT,
   MESSAGE_EVICTED,
+  MESSAGE_FETCH,
+  MESSAGE_FSYNC,
+  MESSAGE_FSYNCED,
+  MESSAGE_HOLDINGS,
   MESSAGE_MEMORY,
-  MESSAGE_NUMBERED,
   MESSAGE_PROPOSE,
-  MESSAGE_PUBLISH,
   MESSAGE_RAFT,
   MESSAGE_RESULT,
   MESSAGE_SUBSCRIBERS,
+  carriesPublished,
 } from '../peer/message.ts'
 import {parseEntry} from '../map/entry.ts'
 import type {ClusterHost} from '../cluster-host.ts'
@@ -73,6 +74,8 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
   const link: Link = new Link(id, incarnation, cluster.self.incarnation, {
     sendPacket: (packet) => host.sendPacket(id, packet),
     keepsPackets: host.keepsPackets,
+    // A replica that has a write must also have its published messages: the write will not run again.
+    beforeSend: () => cluster.relay.sendMessages(),
     // Execute nothing until both incarnations are in the cluster map, because executing a packet acknowledges it.
     canExecute: () => cluster.isAdmitted && cluster.map.member(id)?.incarnation === incarnation,
     message: (type, body) => {
@@ -110,7 +113,8 @@ function loose(cluster: LinkedCluster, link: Link, type: number, body: Buffer): 
   } else if (type === MESSAGE_PROPOSE) {
     const entry = parseEntry(body.toString(), levelOf(cluster.self.incarnation))
     if (entry && raft.role === 'leader') cluster.propose(entry)
-  } else if (type === MESSAGE_PUBLISH || type === MESSAGE_NUMBERED) relay.receive(link, type, body)
+  } else if (carriesPublished(type) || type === MESSAGE_HOLDINGS || type === MESSAGE_FETCH)
+    relay.receive(link, type, body)
   else if (type === MESSAGE_FSYNC || type === MESSAGE_FSYNCED) cluster.syncs.receive(link, type, body)
   else if (type === MESSAGE_MEMORY) cluster.memory.reports.receive(link, body, now)
   else if (type === MESSAGE_SUBSCRIBERS) relay.roster.receive(link, body)

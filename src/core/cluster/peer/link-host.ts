@@ -8,6 +8,8 @@ export interface LinkHost {
    * reused.
    */
   readonly keepsPackets: boolean
+  /** Called before the stream's messages leave, so that loose ones can be sent ahead of them. */
+  beforeSend?(): void
   /** While this returns false, stream packets are dropped. The peer resends them later. */
   canExecute(): boolean
   /** Delivers a message of the stream, in order and exactly once. The callee may keep `body`. */

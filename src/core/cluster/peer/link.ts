@@ -23,7 +23,7 @@ import {assert} from '../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../../constants.ts'
 import {joinRows} from '../../../record/frame-rows.ts'
 import {Lanes, NO_TICKET, type BucketMessage} from './lanes.ts'
-import {MESSAGE_NUMBERED, MESSAGE_PUBLISH, MESSAGE_REFUSED} from './message.ts'
+import {MESSAGE_REFUSED, carriesPublished} from './message.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'
 import {Refusals} from './refusals.ts'
 import type {LinkHost} from './link-host.ts'
@@ -60,8 +60,7 @@ export function incarnationTag(incarnation: string): number {
 
 /** True if the packet comes from a peer's relay of published messages. */
 export function isRelayPacket(packet: Buffer): boolean {
-  const type = packet[LINK_HEAD_BYTES]
-  return packet[0] === KIND_LOOSE && (type === MESSAGE_NUMBERED || type === MESSAGE_PUBLISH)
+  return packet[0] === KIND_LOOSE && carriesPublished(packet[LINK_HEAD_BYTES])
 }
 
 export class Link {
@@ -357,6 +356,7 @@ export class Link {
 
   /** Turns the pending messages into packets, sends them, and keeps them for resending. */
   #seal(now: number): void {
+    this.#host.beforeSend?.()
     const ticket = this.#pendingTicket
     const records = this.#pendingRecords
     const parts = this.#writer.take()

@@ -7,6 +7,9 @@
  *                                  else a barrier: the connection keeps them, and those behind them
  *   acknowledgements, leases       open barriers, in any order; a connection sends from the front
  *
+ * A reply also waits until the other nodes have the messages that its request has published
+ * (execution/pubsub/confirmations.ts). That alone needs no lease.
+ *
  * A record that a replica refused, because there is a newer epoch, may or may not survive. The sessions that wait for
  * it are disconnected, so that their clients know that the outcome is unknown.
  */
@@ -30,6 +33,12 @@ export interface Barrier {
   readonly unproven: readonly number[]
   /** The highest ticket of the changes in `buckets` that the replies depend on. */
   readonly ticket: number
+  /** False if the replies depend on no bucket, and wait only for a message. */
+  readonly needsLease: boolean
+  /** The number of the last message that the requests have published, or 0. */
+  readonly message: number
+  /** Monotonic ms. */
+  readonly sealedAt: number
   isOpen: boolean
   /**
    * False while the replies may still leave with the current turn. Opening the barrier then does not call
@@ -73,6 +82,10 @@ export class Gate {
   sealCount = 0
   /** Monotonic ms until which reads may be answered. */
   leaseUntil = Number.NEGATIVE_INFINITY
+  /** The number up to which this node's published messages may be acknowledged. */
+  confirmedMessage = 0
+  /** The highest `message` of any barrier so far. */
+  #lastMessage = 0
   /** Injected bugs. */
   isAckEarly = false
   isReadDirty = false
@@ -156,19 +169,35 @@ export class Gate {
    */
   seal(session: Client, now: number): Barrier | null {
     const count = this.#touchedCount
-    if (count === 0) return null
+    const message = session.awaitedMessage
+    if (count === 0) return message === 0 ? null : this.#addBarrier(session, [], false, now)
     this.#touchedCount = 0
     this.sealCount++
     this.#cutOff()
     if (now >= this.leaseUntil && !this.isLeaseIgnored) this.#renewLease(now)
     const hasLease = now < this.leaseUntil || this.isLeaseIgnored
-    if (this.#buckets.length === 0 && hasLease) return null
-    const unproven = hasLease ? [] : this.#touched.slice(0, count)
-    const barrier = {session, buckets: this.#buckets, unproven, ticket: this.#ticket, isOpen: false, isDelayed: true}
-    this.#buckets = []
-    this.#ticket = 0
-    this.#barriers.push(barrier)
+    if (this.#buckets.length === 0 && hasLease && message === 0) return null
     this.groupCommit.waits(session, now)
+    return this.#addBarrier(session, hasLease ? [] : this.#touched.slice(0, count), true, now)
+  }
+
+  #addBarrier(session: Client, unproven: readonly number[], needsLease: boolean, now: number): Barrier {
+    const message = session.awaitedMessage
+    const barrier = {
+      session,
+      buckets: this.#buckets,
+      unproven,
+      ticket: this.#ticket,
+      needsLease,
+      message,
+      sealedAt: now,
+      isOpen: false,
+      isDelayed: true,
+    }
+    this.#buckets = []
+    this.#ticket = session.awaitedMessage = 0
+    this.#barriers.push(barrier)
+    if (message > this.#lastMessage) this.#lastMessage = message
     if (unproven.length > 0) this.#hasUnproven = true
     return barrier
   }
@@ -181,10 +210,11 @@ export class Gate {
     this.#dropGone()
     this.#cutOff()
     if (this.#barriers.length === 0) return
-    if (now >= this.leaseUntil && !this.isLeaseIgnored) return
+    const hasLease = now < this.leaseUntil || this.isLeaseIgnored
+    if (!hasLease && this.#lastMessage === 0) return
     const opened: Client[] = []
     this.#retain((barrier) => {
-      if (!this.#isClean(barrier)) return true
+      if ((barrier.needsLease && !hasLease) || !this.#isClean(barrier)) return true
       barrier.isOpen = true
       if (barrier.isDelayed) opened.push(barrier.session)
       return false
@@ -218,10 +248,15 @@ export class Gate {
     this.#abort(failed)
   }
 
-  /** Disconnects the sessions that have delayed replies and match `isMeant`. */
-  abortWhere(isMeant: (session: Client) => boolean): void {
+  /** True while a reply may be waiting for a published message. */
+  get awaitsMessages(): boolean {
+    return this.#lastMessage > this.confirmedMessage
+  }
+
+  /** Disconnects the sessions that have a closed barrier which matches `isMeant`. */
+  abortWhere(isMeant: (barrier: Barrier) => boolean): void {
     this.#dropGone()
-    this.#abort(new Set(this.#barriers.map(({session}) => session).filter(isMeant)))
+    this.#abort(new Set(this.#barriers.filter(isMeant).map(({session}) => session)))
   }
 
   #abort(failed: ReadonlySet<Client>): void {
@@ -254,7 +289,7 @@ export class Gate {
     this.#hasUnproven &&= this.#barriers.some(({unproven}) => unproven.length > 0)
   }
 
-  #isClean({buckets, ticket}: Barrier): boolean {
-    return buckets.every((bucket) => this.#sets.isClean(bucket, ticket))
+  #isClean({buckets, ticket, message}: Barrier): boolean {
+    return message <= this.confirmedMessage && buckets.every((bucket) => this.#sets.isClean(bucket, ticket))
   }
 }

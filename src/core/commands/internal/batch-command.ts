@@ -26,6 +26,13 @@ function hello(c: Context, more = ''): void {
   out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}) + more)
 }
 
+/** Only the probes of a proxy send this. */
+function status(c: Context): void {
+  const {engine} = c
+  if (engine.relay !== null) engine.relay.isProxied = true
+  hello(c, ` ${JSON.stringify(statusOf(engine))}`)
+}
+
 function nodes(c: Context): void {
   const {engine, out} = c
   const {cluster, databases, roles} = engine
@@ -113,7 +120,7 @@ export const BATCH_COMMAND: CommandSpec = {
       name: 'status',
       arity: 2,
       summary: "Returns the reply of KVBATCH HELLO and the node's limits for clients.",
-      run: (c: Context) => hello(c, ` ${JSON.stringify(statusOf(c.engine))}`),
+      run: status,
     },
     {
       ...FOR_PROXY,
@@ -151,10 +158,10 @@ export const BATCH_COMMAND: CommandSpec = {
     {
       ...FOR_PROXY,
       name: 'replay',
-      arity: 4,
+      arity: -4,
       complexity: 'O(N) where N is the number of recent messages',
       summary: 'Sends a subscriber the messages that it has missed between two nodes.',
-      args: [text('cursor'), text('age')],
+      args: [text('cursor'), text('age'), {...text('proof'), optional: true}],
       run: replay,
     },
     {

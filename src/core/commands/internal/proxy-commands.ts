@@ -2,11 +2,14 @@
 import {LEVEL_NOTICES} from '../../../base/feature-level.ts'
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS} from '../../../protocol/client-limits.ts'
-import {parseCursor} from '../../../protocol/message-ids.ts'
+import {parseCursor, type Cursor} from '../../../protocol/message-ids.ts'
 import {MOVE, type Entry, type NodeStatus, type Replay} from '../../../protocol/proxy-talk.ts'
+import {userOf} from '../../execution/admission/guard.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 
 const TOKEN = /^[\w-]{16,64}$/
+/** A node that has had no lease for longer than the slowest failover is cut off, or its cluster has no majority. */
+const CUT_OFF_MS = 2_000
 const ERR_ONLY_PROXY = 'ERR only kv proxy sends this subcommand of KVBATCH, on a standalone port'
 
 export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
@@ -14,6 +17,7 @@ export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
     patienceMs: cluster?.stalls.patienceMs(cluster.now) ?? DATABASE_PATIENCE_MS,
     hasNotices: databases.forwarding?.getsNotices ?? false,
     missesMaster: databases.forwarding?.missesMaster ?? false,
+    isCutOff: cluster !== null && !cluster.isGone && cluster.now > cluster.gate.leaseUntil + CUT_OFF_MS,
     limits: host.clientLimits ?? DEFAULT_CLIENT_LIMITS,
     laneDatabase: databases.forwarding?.laneDatabase ?? null,
   }
@@ -27,10 +31,12 @@ export function tunnel(c: Context): void {
 export function attach(c: Context): void {
   const {session, engine} = c
   const token = c.latin1(2)
-  if (c.database === null || session.proxyToken !== null || !TOKEN.test(token)) return c.fail(ERR_ONLY_PROXY)
+  if (c.database === null || session.proxyToken !== null || session.subscriptions !== null || !TOKEN.test(token))
+    return c.fail(ERR_ONLY_PROXY)
   const user = engine.handedLogins.take(c.latin1(3), c.latin1(4))
   const entry: Entry = user !== null ? 'resumed' : session.isAuthenticated ? 'open' : 'locked'
   session.proxyToken = token
+  if (engine.relay !== null) engine.relay.isProxied = true
   const move = c.latin1(5)
   session.hasMoved = move !== MOVE.none
   session.isResubscribing = move === MOVE.withSubscriptions
@@ -41,25 +47,40 @@ export function attach(c: Context): void {
   c.out.simple(entry)
 }
 
-/** The session gets only messages of its own subscriptions, so it needs no further permission. */
+/** The session gets only messages of its own subscriptions, and none from before it had them. */
 export function replay(c: Context): void {
   const {session, engine} = c
   const {relay, pubsub, cluster, host} = engine
-  if (session.proxyToken === null || session.subscriptions === null) return c.fail(ERR_ONLY_PROXY)
+  if (session.proxyToken === null || session.subscriptions === null || c.argc > 5) return c.fail(ERR_ONLY_PROXY)
+  const isHandedOver = session.isResubscribing
   session.isResubscribing = false
   if (relay === null || cluster === null) return c.out.simple('unsure' satisfies Replay)
-  const cursor = parseCursor(c.latin1(2))
+  relay.settle()
+  const cursor = allowedCursor(c)
   const takenAt = cluster.now - c.integer(3)
-  relay.flush()
-  const outcome: Replay = !relay.history.reaches(cursor, takenAt)
-    ? 'gap'
-    : cluster.map.level < LEVEL_NOTICES
-      ? 'unsure'
-      : 'complete'
+  const isWhole = cursor !== null && relay.reaches(cursor, takenAt, isHandedOver)
+  const outcome: Replay = !isWhole ? 'gap' : cluster.map.level < LEVEL_NOTICES ? 'unsure' : 'complete'
   c.out.simple(outcome)
-  for (const kept of relay.history.behind(cursor, takenAt, session.subscriptions, cluster.now))
+  // With a proof the cursor has every origin that had published, so all messages of the others are later.
+  const since = c.argc === 5 ? Number.NEGATIVE_INFINITY : takenAt
+  for (const kept of cursor === null ? [] : relay.history.behind(cursor, since, session.subscriptions, cluster.now))
     pubsub.replay(session, kept.message, kept)
-  host.push(session, (out) => out.raw(pubsub.cursorNotice))
+  host.push(session, (out) =>
+    out.raw(Buffer.concat([pubsub.proxied.cursorNotice, pubsub.proxied.proofNotice(session)])),
+  )
+}
+
+/**
+ * The cursor of a REPLAY, moved up to that of its proof. Null if the proof is missing or wrong. A user with all
+ * permissions needs none, so that a proxy of 0.9 goes on working for it.
+ */
+function allowedCursor(c: Context): Cursor | null {
+  const {proxied} = c.engine.pubsub
+  const cursor = parseCursor(c.latin1(2))
+  if (c.argc === 4) return !proxied.needsProofs || userOf(c.engine, c.session).mayDoAll ? cursor : null
+  const proven = proxied.provenCursor(c.session, c.latin1(4))
+  for (const [origin, number] of proven ?? []) cursor.set(origin, Math.max(number, cursor.get(origin) ?? 0))
+  return proven && cursor
 }
 
 /** After KVBATCH HELLO, the connection's batch receiver takes KVBATCH MESSAGE and ACTIVE before they get here. */

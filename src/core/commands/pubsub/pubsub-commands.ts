@@ -19,8 +19,13 @@ function subscribe(c: Context, kind: Kind): void {
   for (let i = 1; i < c.argc; i++) if (isKeyTooLong(c, i)) return
   c.isConfirmed = true
   // A replay must not bring messages from before the subscription.
-  if (c.session.proxyToken !== null && !c.session.inTransaction) c.out.raw(c.engine.pubsub.cursorNotice)
+  if (c.session.proxyToken !== null && !c.session.inTransaction) c.out.raw(c.engine.pubsub.proxied.cursorNotice)
   for (let i = 1; i < c.argc; i++) c.engine.pubsub.subscribe(c.session, kind, c.latin1(i), c.out)
+  sendProof(c)
+}
+
+function sendProof({engine, session, out}: Context): void {
+  if (session.proxyToken !== null && !session.inTransaction) out.raw(engine.pubsub.proxied.proofNotice(session))
 }
 
 /**
@@ -34,8 +39,9 @@ function ssubscribe(c: Context): void {
 function unsubscribe(c: Context, kind: Kind): void {
   const {pubsub} = c.engine
   c.isConfirmed = true
-  if (c.argc === 1) return pubsub.unsubscribeAll(c.session, kind, c.out)
+  if (c.argc === 1) pubsub.unsubscribeAll(c.session, kind, c.out)
   for (let i = 1; i < c.argc; i++) pubsub.unsubscribe(c.session, kind, c.latin1(i), c.out)
+  sendProof(c)
 }
 
 /** `send` is given channel and message, and returns how many received it. */

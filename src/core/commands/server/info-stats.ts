@@ -38,6 +38,7 @@ export function stats(c: Context, facts: HostFacts): readonly Field[] {
     ['pubsub_patterns', pubsub.patterns.size],
     ['pubsubshard_channels', pubsub.shardChannels.size],
     ['pubsub_relay_dropped', c.engine.relay?.dropped ?? 0],
+    ['kv_pubsub_gaps', pubsub.gapCount],
     // kv moves whole buckets, and keeps no connection for single keys.
     ['migrate_cached_sockets', 0],
     ['latest_fork_usec', 0],

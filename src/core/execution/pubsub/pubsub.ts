@@ -1,6 +1,6 @@
 /**
- * Publish and subscribe. A message reaches the current subscribers at most once, also if its request runs again after a
- * failover.
+ * Publish and subscribe. A message reaches the current subscribers once, also if its request runs again after a
+ * failover. A subscriber that may have missed one is disconnected.
  *
  *   PUBLISH  -> subscribers here -> relay.ts -> every other node that serves clients -> subscribers there
  *   SPUBLISH -> subscribers here: both sides ask the master of the channel's bucket
@@ -12,12 +12,13 @@
  */
 import {crc32} from 'node:zlib'
 import {matchesGlob} from '../../../base/glob.ts'
-import {RecentIds, formatCursor, messageId, type Cursor, type Place} from '../../../protocol/message-ids.ts'
+import {RecentIds, messageId, type Cursor, type Place} from '../../../protocol/message-ids.ts'
 import {noticeOf} from '../../../protocol/proxy-talk.ts'
 import {TO_ALL, TO_CLUSTER_PORT, TO_CLUSTER_SHARD, TO_STANDALONE, TO_STANDALONE_SHARD} from './message.ts'
 import {CHANNEL, PATTERN, SHARD, SUBSCRIBE_COMMANDS} from '../session/subscriptions.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import {ARRIVES, LEAVES} from './moving-subscribers.ts'
+import {ProxiedSubscribers} from './proxied-subscribers.ts'
 import {Registry, ShardRegistry, subscriptionCount} from './registry.ts'
 import type {Message} from './message.ts'
 import type {MessageSource} from '../session/running-batch.ts'
@@ -26,15 +27,21 @@ import type {Host} from '../host.ts'
 import type {Session} from '../session/session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
+const INVALIDATIONS_CHANNEL = '__redis__:invalidate'
 const UNSUBSCRIBED = ['unsubscribe', 'punsubscribe', 'sunsubscribe'] as const
 
 /** Passes messages on to other nodes. */
 export interface Relay {
   readonly cursor: Cursor
-  /** Queues a copy of the message for the other nodes. Returns its place, or null if no other node gets it. */
-  publish(message: Message): Place | null
+  /**
+   * Queues a copy of the message for the other nodes, and makes the publisher's reply wait for them. Returns the
+   * message's place, or null if it is not kept.
+   */
+  publish(message: Message, publisher: Session | null): Place | null
   readonly roster: {noteMove(kind: Kind, name: string, change: number): void}
 }
+
+type PubSubHost = Pick<Host, 'push' | 'sessions' | 'close' | 'log'>
 
 /** The approximate memory overhead of a held message. */
 const HELD_BYTES = 200
@@ -57,7 +64,11 @@ export class PubSub {
   source: MessageSource | null = null
   /** Null if there are no other nodes. */
   relay: Relay | null = null
-  readonly #host: Pick<Host, 'push' | 'sessions'>
+  readonly proxied: ProxiedSubscribers
+  /** How often a subscriber may have missed messages. */
+  gapCount = 0
+  readonly #host: PubSubHost
+  readonly #runningSession: () => Session | null
   /**
    * The ids of delivered messages, to drop duplicates. Repeats are rare, so their own set remembers them longer. That
    * matters because a frozen node may send the original late.
@@ -68,8 +79,16 @@ export class PubSub {
   /** Collects the messages of the running script. If null, messages are sent at once. */
   #held: UncommittedMessages | null = null
 
-  constructor(host: Pick<Host, 'push' | 'sessions'>) {
+  /** `runningSession` returns the session whose request is running, or null during background work. */
+  constructor(host: PubSubHost, runningSession: () => Session | null = () => null) {
     this.#host = host
+    this.#runningSession = runningSession
+    this.proxied = new ProxiedSubscribers(host, () => this.relay?.cursor ?? new Map<number, number>())
+  }
+
+  /** True if any subscriber of this node gets messages from other nodes. */
+  get hasRelayedSubscribers(): boolean {
+    return this.channels.size + this.patterns.size + this.standaloneShards.size > 0
   }
 
   registry(kind: Kind, session: Session): Registry {
@@ -80,12 +99,16 @@ export class PubSub {
   /** Subscribes the session, and writes the confirmation to `out`. */
   subscribe(session: Session, kind: Kind, name: string, out: ReplyWriter): void {
     if (session.isResubscribing) this.relay?.roster.noteMove(kind, name, ARRIVES)
+    const isNew = !session.subscriptions?.names[kind].has(name)
     this.registry(kind, session).add(session, name)
+    if (isNew && session.proxyToken !== null) this.proxied.changed(session, kind, name, 1)
     confirm(out, SUBSCRIBE_COMMANDS[kind], name, subscriptionCount(session, kind))
   }
 
   unsubscribe(session: Session, kind: Kind, name: string, out: ReplyWriter): void {
+    const wasThere = session.subscriptions?.names[kind].has(name)
     this.registry(kind, session).remove(session, name)
+    if (wasThere && session.proxyToken !== null) this.proxied.changed(session, kind, name, -1)
     confirm(out, UNSUBSCRIBED[kind], name, subscriptionCount(session, kind))
   }
 
@@ -99,6 +122,7 @@ export class PubSub {
   /** Ends all subscriptions without confirmations, because the session has closed or was reset. */
   forget(session: Session): void {
     if (session.subscriptions === null) return
+    this.proxied.forget(session)
     for (const [kind, names] of session.subscriptions.names.entries()) {
       for (const name of [...names]) this.registry(kind as Kind, session).remove(session, name)
     }
@@ -151,7 +175,7 @@ export class PubSub {
 
   /** A repeat is relayed even if this node has delivered the original, which may not have reached every node. */
   #send(message: Message): number {
-    return this.deliver(message, this.#isRelayed(message) ? this.relay!.publish(message) : null)
+    return this.deliver(message, this.#isRelayed(message) ? this.relay!.publish(message, this.#runningSession()) : null)
   }
 
   /**
@@ -179,16 +203,23 @@ export class PubSub {
       if (matchesGlob(Buffer.from(pattern, 'latin1'), channel)) push('pmessage', pattern)
   }
 
-  /** A notice for a proxy, with the last message of each origin that this node has delivered. */
-  get cursorNotice(): Buffer {
-    return noticeOf('at', this.relay === null ? '' : formatCursor(this.relay.cursor))
-  }
-
-  /** Sends a notice to each subscriber behind a proxy. */
-  tellProxies(notice: Buffer): void {
-    for (const session of this.#host.sessions())
-      if (session.proxyToken !== null && session.subscriptions !== null)
-        this.#host.push(session, (out) => out.raw(notice))
+  /**
+   * Disconnects the subscribers, because they may have missed messages of other nodes. A proxy gets a notice instead,
+   * and decides for its client.
+   */
+  reportGap(why: string): void {
+    const sessions = [...this.#host.sessions()].filter(getsRelayed)
+    if (sessions.length === 0) return
+    this.gapCount += sessions.length
+    this.#host.log('warn', `${sessions.length} subscribers may have missed messages, because ${why}`, 'gap')
+    for (const session of sessions) {
+      if (session.proxyToken !== null) this.#host.push(session, (out) => out.raw(noticeOf('gap')))
+      else {
+        this.forget(session)
+        session.closesAfterReply = true
+        this.#host.close(session)
+      }
+    }
   }
 
   #isNew({id, isRepeat}: Message): boolean {
@@ -249,6 +280,14 @@ export class PubSub {
 
 function placeNotice({id, publisher}: Message, {origin, number}: Place): Buffer {
   return noticeOf('next', `${origin} ${number} ${id}${publisher ? ` ${publisher.id} ${publisher.generation}` : ''}`)
+}
+
+/** Invalidations, a sentinel's events and the sharded channels of the cluster port do not come through the relay. */
+function getsRelayed({subscriptions, database, isOfSentinelPort}: Session): boolean {
+  if (subscriptions === null || isOfSentinelPort) return false
+  const [channels, patterns, shards] = subscriptions.names
+  const channelCount = channels.size - Number(channels.has(INVALIDATIONS_CHANNEL))
+  return channelCount + patterns.size + (database === NO_DATABASE ? 0 : shards.size) > 0
 }
 
 function isAmong({database}: Session, audience: number): boolean {

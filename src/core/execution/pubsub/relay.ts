@@ -1,7 +1,8 @@
 /**
  * Relays published messages between nodes. The messages of a turn are sent at its end, as one loose packet to each peer
- * (peer/link.ts). They are not sent again, and never delay replication. Publishers of the standalone port wait for a
- * slow peer. A peer that falls far behind all the same is skipped, and its subscribers miss these messages.
+ * (peer/link.ts). Publishers of the standalone port wait for a slow peer. A peer that falls far behind all the same is
+ * skipped, so that messages never delay replication. From feature level 10 on it fetches them later (repair.ts). Below
+ * that level its subscribers have a gap.
  *
  *   NUMBERED   the number of the first message f64, then frames (message.ts). An empty one is sent every second
  *   PUBLISH    frames in the older format, for nodes before 0.9
@@ -12,36 +13,61 @@
  * Channel and message together may have 32 MB, which is Redis' limit for a subscriber's output. A larger packet would
  * delay heartbeats.
  */
-import {LEVEL_NOTICES, levelOf} from '../../../base/feature-level.ts'
+import {LEVEL_10, LEVEL_NOTICES, levelOf} from '../../../base/feature-level.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
-import {noticeOf} from '../../../protocol/proxy-talk.ts'
 import {incarnationTag, type Link} from '../../cluster/peer/link.ts'
-import {MESSAGE_NUMBERED, MESSAGE_PUBLISH} from '../../cluster/peer/message.ts'
+import {
+  MESSAGE_FETCH,
+  MESSAGE_FETCHED,
+  MESSAGE_HOLDINGS,
+  MESSAGE_NUMBERED,
+  MESSAGE_PUBLISH,
+} from '../../cluster/peer/message.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
-import {History} from './history.ts'
-import {TO_ALL, decodeFrames, encodeFrame, type Message} from './message.ts'
+import {HISTORY_BYTES_MAX, HISTORY_MS, History} from './history.ts'
+import {ORIGIN_BYTES} from './holdings.ts'
+import {TO_ALL, TO_STANDALONE, decodeFrames, encodeFrame, type Message} from './message.ts'
+import {NUMBER_BYTES, Repair, originsIn, type Repaired} from './repair.ts'
 import {Roster, hasSubscribers} from './roster.ts'
 import type {Cursor, Place} from '../../../protocol/message-ids.ts'
 import type {RelayContext} from '../../cluster/engine-port.ts'
+import type {Session} from '../session/session.ts'
 import type {PubSub, Relay} from './pubsub.ts'
 
-const NUMBER_BYTES = 8
 const BEAT_MS = 1_000
 /** The longest time for which clients wait for a peer that is slow, or has not connected since this node started. */
 export const PEER_WAIT_MS = 3_000
 
-export class PeerRelay implements Relay {
+/**
+ * The cursors of a proxy's subscribers are moved at least this often while messages flow, far more often than the
+ * history runs out. With few subscribers that is cheap, and is done once for each millisecond per subscriber.
+ */
+const CURSOR_MS_MIN = 250
+const CURSOR_MS_MAX = HISTORY_MS / 4
+const CURSOR_BYTES = HISTORY_BYTES_MAX / 8
+
+export class PeerRelay implements Relay, Repaired {
   readonly roster: Roster
-  /** The recent messages, for replay. Stays empty on a node without a standalone port. */
   readonly history = new History()
+  readonly origin: number
+  /** True once a proxy has connected. A node without peers keeps its messages only then. */
+  isProxied = false
   /** How often a packet was not sent to a peer, because it was disconnected or too far behind. */
   dropped = 0
   readonly #pubsub: PubSub
   readonly #c: RelayContext
-  readonly #origin: number
+  readonly #repair: Repair
+  /** When the relay began, in monotonic ms. */
+  readonly #openedAt: number
   #lastNumber = 0
+  /** The last message that a reply has had to wait for. */
+  #lastAwaited = 0
   #gathered: Buffer[] = []
   #bytes = 0
+  /** True if the gathered messages go to other nodes. */
+  #hasPeers = false
+  /** The state of the history when the subscribers of proxies were last told the cursor. */
+  #told = {at: 0, version: 0, addedBytes: 0}
   #wasMember = false
   #hasMetPeers = false
   /** The links that `#greet` has handled since the last beat. Packets with messages do not count. */
@@ -54,19 +80,33 @@ export class PeerRelay implements Relay {
   constructor(pubsub: PubSub, context: RelayContext) {
     this.#pubsub = pubsub
     this.#c = context
-    this.#origin = incarnationTag(context.self.incarnation)
+    this.origin = incarnationTag(context.self.incarnation)
+    this.#openedAt = context.now()
+    this.#repair = new Repair(context, this)
     this.roster = new Roster(pubsub, context)
     pubsub.relay = this
   }
 
   /** The last message of each origin that this node has delivered. */
   get cursor(): Cursor {
-    return this.history.cursor.set(this.#origin, this.#lastNumber)
+    return this.history.cursor.set(this.origin, this.#lastNumber)
+  }
+
+  get confirmed(): number {
+    return this.#repair.confirmations.upTo(this.#lastAwaited)
+  }
+
+  get hasSubscribers(): boolean {
+    return this.#pubsub.hasRelayedSubscribers
+  }
+
+  get #repairs(): boolean {
+    return this.#c.map().level >= LEVEL_10
   }
 
   /** True just after the start, while messages may not yet travel between this node and some peer. */
   get isStarting(): boolean {
-    if (this.#hasMetPeers) return false
+    if (this.#hasMetPeers || this.#c.standing() === 'gone') return false
     const {self} = this.#c
     const now = this.#c.now()
     const isMet = ({incarnation}: {incarnation: string}): boolean =>
@@ -75,7 +115,7 @@ export class PeerRelay implements Relay {
     const hasMetAll =
       map.member(self.id)?.incarnation === self.incarnation &&
       map.members.every((one) => !one || one.isDown || one.id === self.id || !hasSubscribers(one) || isMet(one))
-    this.#hasMetPeers = hasMetAll || !this.#keepsHistory || now - (this.#startedAt ??= now) > PEER_WAIT_MS
+    this.#hasMetPeers = hasMetAll || self.standalonePort === undefined || now - (this.#startedAt ??= now) > PEER_WAIT_MS
     return !this.#hasMetPeers
   }
 
@@ -84,28 +124,67 @@ export class PeerRelay implements Relay {
     return this.#congestedAt !== null && this.#c.now() - this.#congestedAt < PEER_WAIT_MS
   }
 
-  get #keepsHistory(): boolean {
-    return this.#c.self.standalonePort !== undefined
-  }
-
-  publish(message: Message): Place | null {
+  publish(message: Message, publisher: Session | null): Place | null {
     if (message.audience !== TO_ALL && this.#c.map().level < LEVEL_DATABASES) return null
-    if (this.#bytes === 0 && this.#peers().length === 0) return null
+    if (this.#bytes === 0) this.#hasPeers = this.peers().length > 0
+    const number = ++this.#lastNumber
+    if (this.#bytes === 0 && !this.#hasPeers && !this.isProxied && this.#c.standing() !== 'starting') return null
+    // A write does not wait for a notification that no client subscribes to.
+    const isHeard = message.audience !== TO_STANDALONE || this.roster.hearsWrites
+    if (publisher !== null && this.#hasPeers && this.#repairs && isHeard)
+      publisher.awaitedMessage = this.#lastAwaited = number
     const frame = encodeFrame(message, 'current')
-    const place = {origin: this.#origin, number: ++this.#lastNumber}
     this.#gathered.push(frame)
     this.#bytes += frame.length
-    if (this.#bytes >= RELAY_GATHER_BYTES) this.flush()
-    else this.#c.host.flushSoon()
-    return place
+    if (this.#bytes >= RELAY_GATHER_BYTES) this.sendMessages()
+    this.#c.host.flushSoon()
+    return {origin: this.origin, number}
   }
 
-  /** Sends the gathered messages. */
   flush(): void {
     this.roster.flush()
-    if (this.#bytes === 0 && this.#congestedAt === null) return
-    const peers = this.#peers()
-    if (this.#bytes > 0) this.#sendTo(peers)
+    this.sendMessages()
+    this.#repair.flush()
+    if (this.#congestedAt !== null) this.#checkCongestion(this.peers())
+    if (this.history.addedBytes - this.#told.addedBytes > CURSOR_BYTES) this.#tellCursor()
+  }
+
+  sendMessages(): void {
+    if (this.#bytes === 0) return
+    const peers = this.peers()
+    this.#sendTo(peers)
+    this.#checkCongestion(peers)
+  }
+
+  settle(): number {
+    this.sendMessages()
+    // Messages that the node did not keep are numbered too, so that a replay knows that it lacks them.
+    if (this.history.lastOf(this.origin) !== this.#lastNumber) this.#takePacket()
+    return this.#lastAwaited
+  }
+
+  /**
+   * True if the history has every message after the cursor. A node that has started since `takenAt` may never have
+   * heard of an origin that ended before. `isHandedOver`: the cursor is the last one of a node that stopped as planned.
+   */
+  reaches(cursor: Cursor, takenAt: number, isHandedOver: boolean): boolean {
+    const knowsAll = this.#openedAt < takenAt || cursor.keys().every((one) => this.history.lastOf(one) !== undefined)
+    return (knowsAll || (isHandedOver && this.peers().length === 0)) && this.history.reaches(cursor, takenAt)
+  }
+
+  gap(why: string): void {
+    this.#pubsub.reportGap(why)
+    // Move the proxies' cursors past the gap, or their next node would replay the missed messages out of order.
+    this.#tellCursor()
+  }
+
+  #tellCursor(): void {
+    const {version, addedBytes} = this.history
+    this.#told = {at: this.#c.now(), version, addedBytes}
+    this.#pubsub.proxied.tellCursor()
+  }
+
+  #checkCongestion(peers: readonly string[]): void {
     this.#congestedAt = peers.some((id) => this.#isCatchingUp(id)) ? (this.#congestedAt ?? this.#c.now()) : null
   }
 
@@ -135,20 +214,24 @@ export class PeerRelay implements Relay {
     body.writeDoubleLE(first)
     this.#gathered = []
     this.#bytes = 0
-    if (this.#keepsHistory)
-      this.history.add({origin: this.#origin, first, count, frames: body.subarray(NUMBER_BYTES)}, this.#c.now())
+    this.history.add({origin: this.origin, first, count, frames: body.subarray(NUMBER_BYTES)}, this.#c.now())
     return body
   }
 
   /** `now`: monotonic ms. */
   tick(now: number): void {
+    if (this.#repairs) this.#repair.tick(now)
+    // A node that has left gets no other ticks, and its last publishers may be waiting for a late peer.
+    if (this.#c.standing() === 'gone') return this.#c.host.flushSoon()
+    const cursorMs = Math.min(Math.max(this.#pubsub.proxied.count, CURSOR_MS_MIN), CURSOR_MS_MAX)
+    if (this.history.version !== this.#told.version && now - this.#told.at >= cursorMs) this.#tellCursor()
     this.roster.tick(now)
     this.#startedAt ??= now
     if (now - this.#beatAt >= BEAT_MS) {
       this.#beatAt = now
       this.#wasMember ||= this.#c.map().member(this.#c.self.id) !== null
       this.#greeted.clear()
-      this.history.tick(now)
+      this.history.tick(now, originsIn(this.#c.map()))
     }
     for (const link of this.roster.peers) if (!this.#greeted.has(link)) this.#greet(link)
   }
@@ -157,12 +240,12 @@ export class PeerRelay implements Relay {
   #greet(link: Link): void {
     this.#greeted.add(link)
     if (!takesNumbers(link)) return
-    this.flush()
+    this.sendMessages()
     link.sendLoose(MESSAGE_NUMBERED, this.#takePacket())
   }
 
   /** The ids of the other nodes that serve clients. Empty before this node has joined. */
-  #peers(): string[] {
+  peers(): string[] {
     const {self, links} = this.#c
     const map = this.#c.map()
     if (!(this.#wasMember ||= map.member(self.id) !== null)) return []
@@ -172,23 +255,37 @@ export class PeerRelay implements Relay {
     return ids
   }
 
-  /** Delivers the messages in a peer's packet to the subscribers of this node. */
-  receive({incarnation}: Pick<Link, 'incarnation'>, type: number, body: Buffer): void {
+  /** Takes a peer's packet, and delivers the messages in it to the subscribers of this node. */
+  receive(link: Link, type: number, body: Buffer): void {
     if (type === MESSAGE_PUBLISH) for (const one of decodeFrames(body, 'older')) this.#pubsub.deliver(one, null)
-    else if (body.length >= NUMBER_BYTES) this.#receiveNumbered(incarnationTag(incarnation), body)
+    else if (type === MESSAGE_HOLDINGS) this.#repair.takeReport(link, body)
+    else if (type === MESSAGE_FETCH) this.#repair.answerFetch(link, body)
+    else if (type === MESSAGE_FETCHED) {
+      if (body.length >= ORIGIN_BYTES) this.#receiveNumbered(body.readUInt32LE(), body.subarray(ORIGIN_BYTES))
+    } else if (this.#receiveNumbered(incarnationTag(link.incarnation), body) && this.#repairs)
+      this.#repair.delivered(link)
   }
 
-  #receiveNumbered(origin: number, body: Buffer): void {
-    const first = body.readDoubleLE()
-    const expected = (this.history.lastOf(origin) ?? first - 1) + 1
-    if (!Number.isSafeInteger(first) || first < expected) return
-    if (first > expected) this.#pubsub.tellProxies(noticeOf('gap'))
-    const frames = body.subarray(NUMBER_BYTES)
-    const messages = decodeFrames(frames, 'current')
-    if (this.#keepsHistory) this.history.add({origin, first, count: messages.length, frames}, this.#c.now())
-    for (const [i, message] of messages.entries()) this.#pubsub.deliver(message, {origin, number: first + i})
-    // Move the proxies' cursors past the gap, or their next node would replay the missed messages out of order.
-    if (first > expected) this.#pubsub.tellProxies(this.#pubsub.cursorNotice)
+  /** Returns true if it has delivered messages. */
+  #receiveNumbered(origin: number, body: Buffer): boolean {
+    const {history} = this
+    const first = body.length < NUMBER_BYTES ? 0 : body.readDoubleLE()
+    if (!Number.isSafeInteger(first) || first < 1 || origin === this.origin) return false
+    if (this.#repairs) this.#repair.expect(origin, first - 1, 0)
+    const expected = (history.lastOf(origin) ?? (this.#repairs ? 0 : first - 1)) + 1
+    if (first > expected && this.#repairs) return false
+    if (first > expected) {
+      history.skip(origin, first - 1, this.#c.now())
+      this.gap('a packet of another node was lost')
+    }
+    let frames = body.subarray(NUMBER_BYTES)
+    // Fetched messages may overlap with those that have arrived meanwhile.
+    const next = Math.max(first, expected)
+    const messages = decodeFrames(frames, 'current').slice(next - first)
+    if (next > first) frames = Buffer.concat(messages.map((message) => encodeFrame(message, 'current')))
+    history.add({origin, first: next, count: messages.length, frames}, this.#c.now())
+    for (const [i, message] of messages.entries()) this.#pubsub.deliver(message, {origin, number: next + i})
+    return messages.length > 0
   }
 }
 

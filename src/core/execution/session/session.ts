@@ -134,6 +134,8 @@ export class Session implements Watcher {
    * True if a proxy has just moved the client here, so that messages it published may still be in flight from any node.
    */
   hasMoved = false
+  /** The number of a published message that the session's next replies must wait for, or 0. The gate resets it. */
+  awaitedMessage = 0
   /** True while a proxy restores the subscriptions that a stopping node has handed over. */
   isResubscribing = false
 

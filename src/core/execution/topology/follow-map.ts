@@ -3,12 +3,13 @@ import {ownerOf, tagOfDatabase} from '../../../base/spread.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {EVENTS_OFF} from '../../storage/changes/events.ts'
 import {MANY_DATABASES} from '../command/database-indexes.ts'
-import {LEVEL_PACKED_PARTS, LEVEL_RECEIPT_LOSSES} from '../../../base/feature-level.ts'
+import {LEVEL_10, LEVEL_PACKED_PARTS, LEVEL_RECEIPT_LOSSES} from '../../../base/feature-level.ts'
 import type {Following} from '../database/following.ts'
 import type {Roles} from '../../cluster/replication/roles.ts'
 import type {Catalog, StoredSetting} from '../../cluster/map/catalog.ts'
 import type {Databases} from '../database/databases.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
+import type {PubSub} from '../pubsub/pubsub.ts'
 import type {Blocking} from '../waiting/blocking.ts'
 import type {Host} from '../host.ts'
 import type {Users} from '../acl/users.ts'
@@ -28,6 +29,7 @@ interface Follower {
 
 interface MapFollower extends Follower {
   readonly users: Users
+  readonly pubsub: PubSub
   readonly settings: {follow(settings: readonly StoredSetting[]): void}
 }
 
@@ -42,6 +44,9 @@ export function followMap(engine: MapFollower, map: ClusterMap, self: MemberInfo
   if (map.member(self.id)?.incarnation !== self.incarnation) return engine.search.noteStarting()
   engine.users.follow(map.catalog.users, map.clusterId)
   engine.settings.follow(map.catalog.settings)
+  // Only administrators can read the cluster's id. Without a secret, `nodeProof` may differ between the nodes.
+  const {trustsCertificates, nodeProof} = engine.users
+  if (map.level >= LEVEL_10) engine.pubsub.proxied.setKey(`${map.clusterId} ${trustsCertificates ? '' : nodeProof}`)
 }
 
 export function followCatalog(engine: Follower, catalog: Catalog): void {

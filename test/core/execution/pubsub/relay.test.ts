@@ -4,7 +4,14 @@ import {makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {RELAY_QUEUE_BYTES_MAX} from '../../../../src/constants.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {Links} from '../../../../src/core/cluster/peer/links.ts'
-import {MESSAGE_NUMBERED, MESSAGE_PUBLISH} from '../../../../src/core/cluster/peer/message.ts'
+import {
+  MESSAGE_FETCH,
+  MESSAGE_FETCHED,
+  MESSAGE_HOLDINGS,
+  MESSAGE_NUMBERED,
+  MESSAGE_PUBLISH,
+} from '../../../../src/core/cluster/peer/message.ts'
+import {Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
 import {HISTORY_BYTES_MAX, HISTORY_MS} from '../../../../src/core/execution/pubsub/history.ts'
 import {TO_ALL, decodeFrames, encodeFrame} from '../../../../src/core/execution/pubsub/message.ts'
 import {PEER_WAIT_MS, PeerRelay} from '../../../../src/core/execution/pubsub/relay.ts'
@@ -14,6 +21,8 @@ import {memberInfo} from '../../commands/cluster/cluster-support.ts'
 import {Stage, type Client} from '../../server-support.ts'
 import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 import type {Link} from '../../../../src/core/cluster/peer/link.ts'
+
+const RELAY_TYPES = [MESSAGE_PUBLISH, MESSAGE_NUMBERED, MESSAGE_HOLDINGS, MESSAGE_FETCH, MESSAGE_FETCHED]
 
 /** Node 1 or 2 in a cluster of nodes 1 to 4, of which 3 only votes and 4 keeps a log. */
 class RelayNode {
@@ -41,7 +50,15 @@ class RelayNode {
     for (const {id, incarnation} of members) links.of(id, incarnation)
     const host = {queuedBytes: () => this.queuedBytes, flushSoon: () => void this.flushCount++}
     const self = (this.self = {...members[n - 1]!, standalonePort: 1})
-    this.relay = new PeerRelay(this.stage.engine.pubsub, {links, self, map: () => map, host, now: () => this.now})
+    this.relay = new PeerRelay(this.stage.engine.pubsub, {
+      links,
+      self,
+      map: () => map,
+      host,
+      now: () => this.now,
+      stalls: new Stalls(0),
+      standing: () => 'leased',
+    })
   }
 
   listener(pattern = '*'): Client {
@@ -60,7 +77,8 @@ class RelayNode {
   /** Null: the packets are lost. */
   sendTo(other: RelayNode | null): void {
     this.relay.flush()
-    for (const {type, body} of this.sent.splice(0)) other?.relay.receive(this.self, type, body)
+    for (const {type, body} of this.sent.splice(0))
+      other?.relay.receive(other.links.connectedTo(this.self.id)!, type, body)
   }
 
   missed(cursor: Cursor, takenAt = 0): string[] {
@@ -152,23 +170,26 @@ describe('the relay', () => {
     expect(node.relay.isStarting).toBe(false)
   })
 
-  test.each([MESSAGE_PUBLISH, MESSAGE_NUMBERED])('takes no harm from bytes that make no sense, type %i', (type) => {
-    const node = new RelayNode(1)
+  test.each(RELAY_TYPES)('takes no harm from bytes that make no sense, type %i', (type) => {
+    const node = new RelayNode(1, 10)
     const listener = node.listener()
-    for (const bytes of [[], [1, 2, 3], new Array<number>(8).fill(255), new Array<number>(20).fill(9)])
-      node.relay.receive(memberInfo(2), type, Buffer.from(bytes))
+    for (const bytes of [[], [1, 2, 3], new Array<number>(8).fill(255), new Array<number>(30).fill(9)])
+      node.relay.receive(node.links.connectedTo(memberInfo(2).id)!, type, Buffer.from(bytes))
     expect(listener.replies()).toEqual([])
   })
 
-  test("tells a proxy's subscriber that a packet was lost, and moves its cursor past it", () => {
+  test("below level 10, a lost packet closes a subscriber, and moves the cursor of a proxy's past it", () => {
     const [sender, receiver] = [new RelayNode(1), new RelayNode(2)]
-    const listener = receiver.listener('other')
+    const [direct, listener] = [receiver.listener('other'), receiver.stage.connect()]
     listener.session.proxyToken = 'token'
+    listener.send('SUBSCRIBE', 'other')
+    listener.replies()
     for (const target of [receiver, null, receiver]) {
       sender.publish('a', 'one')
       sender.sendTo(target)
     }
-    expect(listener.replies()).toEqual([['kv-gap'], [expect.stringMatching(/^kv-at \d+:3,/)]])
+    expect(listener.replies()).toEqual([['kv-gap'], [expect.stringMatching(/^kv-at \d+:2,/)]])
+    expect([direct.isClosed, listener.isClosed]).toEqual([true, false])
   })
 })
 
