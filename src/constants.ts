@@ -136,7 +136,7 @@ export const DATABASE_PATIENCE_MS = 5_000
 export const BUSY_MS_MAX = 10_000
 /** A blocking command without a reply for so long counts as blocked, even if no master has reported that. */
 export const PRESUMED_BLOCKED_MS = 1_000
-/** The client name of the connections with which kv's own tools poll a node. The slow log leaves them out. */
+/** The client name of the connections with which kv's tools and the proxy poll a node. Statistics leave them out. */
 export const POLLER_NAME = 'kv-poller'
 /**
  * How long a node remembers that a forwarded request has run, and how long it keeps the reply. A running entry node

@@ -11,12 +11,14 @@
 import {keyBucket} from '../base/crc16.ts'
 import {Prng} from '../base/prng.ts'
 import {AWAY_MS, LEASE_MS_DEFAULT} from '../constants.ts'
+import {ClusterStats} from './commands/server/cluster-stats.ts'
 import {Context, DONE, PARKED, WAITING} from './execution/context.ts'
 import {
   IS_ADMIN,
   IS_READ_ONLY,
   IS_SEARCH,
   IS_SKIP_MONITOR,
+  IS_UNCOUNTED,
   IS_WRITE,
   RUNS_SCRIPT,
   USES_DATABASE,
@@ -45,7 +47,6 @@ import {failRequest} from './execution/running/fail-request.ts'
 import {Keyspace} from './storage/keyspace/keyspace.ts'
 import {jobListener, roleListener} from './execution/listeners.ts'
 import {LookAhead} from './execution/look-ahead.ts'
-import {countForwarded} from './execution/stats/forwarded.ts'
 import {monitorLine, asSent} from './execution/stats/monitor.ts'
 import {Parking, finishJob, stepFirst} from './execution/waiting/parking.ts'
 import type {Gate} from './cluster/replication/gate.ts'
@@ -69,7 +70,7 @@ import type {BootstrapWait, BorrowedMap} from './execution/ports.ts'
 import type {Host} from './execution/host.ts'
 import type {Job} from './execution/waiting/parking.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../resp/reply-writer.ts'
-import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './execution/session/session.ts'
+import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT, isPoller} from './execution/session/session.ts'
 import {NO_DATABASE} from './execution/command/database-indexes.ts'
 import {SENTINEL_PORT_COMMANDS, answerAsSentinel} from './commands/sentinel/sentinel-port.ts'
 import {SentinelWatch} from './execution/sentinel/watch.ts'
@@ -148,6 +149,7 @@ export class Engine {
   readonly tracking: Tracking
   readonly calls: PeerCalls = new PeerCalls(this, (...call) => serveCall(this, ...call))
   readonly settings: ClusterSettings = new ClusterSettings(this)
+  readonly clusterStats: ClusterStats = new ClusterStats(this)
   readonly random: Prng
   readonly table = new CommandTable(ALL_COMMANDS)
   readonly stats = new EngineStats()
@@ -253,9 +255,9 @@ export class Engine {
 
   /** Removes the last command from this node's statistics, because the other end of the session's tunnel counts it. */
   uncountLast(): void {
-    if (this.lastCommand.calls === 0) return
+    if (this.lastCommand.calls === 0 || isPoller(this.#context.session)) return
     this.lastCommand.calls--
-    countForwarded(this.lastCommand, this.#context.session, 'calls', -1)
+    this.stats.uncountCommand()
   }
 
   /** The driver calls this before each input. `unixMs`: wall clock, whole ms. */
@@ -420,6 +422,7 @@ export class Engine {
     this.calls.tick()
     this.handedLogins.tick()
     this.databaseSizes.tick()
+    this.clusterStats.tick()
     this.backups.tick()
     this.events.tick()
     this.stats.hotKeys.tick(unixMs)
@@ -561,12 +564,10 @@ export class Engine {
     // A hold reports its buckets to the gate only when it replies, because other sessions' replies leave meanwhile.
     if (this.gate !== null && this.effects.uncommitted === null) this.#touch(this.gate, context, command)
     if (context.verdict === PARKED) return false
+    if ((command.bits & IS_UNCOUNTED) !== 0 || isPoller(context.session)) return true
     command.calls++
-    countForwarded(command, context.session, 'calls')
     this.stats.commandsEver++
-    if (!context.hasFailed) return true
-    command.failedCalls++
-    countForwarded(command, context.session, 'failedCalls')
+    if (context.hasFailed) command.failedCalls++
     return true
   }
 

@@ -2,14 +2,14 @@
 import {HAND_LOGINS} from '../execution/session/handed-logins.ts'
 import {MESSAGE_PROCEDURES} from '../execution/cluster-wide/delivery.ts'
 import {BUSY_PROCEDURES} from '../execution/cluster-wide/busy-ping.ts'
-import {REPORT_SIZES} from '../execution/sizes/database-sizes.ts'
+import {REPORT_REPLICAS, REPORT_SIZES} from '../execution/sizes/size-reports.ts'
 import {CONFIG_PROCEDURES} from './server/config/config-cluster.ts'
 import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
 import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
 import {HOLD_CLIENTS} from '../execution/sentinel/planned-switch.ts'
 import {LOG_PROCEDURES} from './server/command-logs.ts'
 import {ACL_LOG_PROCEDURES} from './server/acl/acl-log.ts'
-import {STATS_PROCEDURES} from './server/info-stats.ts'
+import {STATS_PROCEDURES} from './server/cluster-stats.ts'
 import {SET_EXPORT_PASSWORD} from './server/sync.ts'
 import {nodeContext, type NodeProcedure} from '../execution/cluster-wide/whole-cluster.ts'
 import type {CommandPort} from '../execution/context.ts'
@@ -26,6 +26,7 @@ const ALL: readonly NodeProcedure<never, unknown>[] = [
   HOLD_CLIENTS,
   ...LOG_PROCEDURES,
   ...MESSAGE_PROCEDURES,
+  REPORT_REPLICAS,
   REPORT_SIZES,
   SET_EXPORT_PASSWORD,
   ...STATS_PROCEDURES,

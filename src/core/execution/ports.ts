@@ -5,6 +5,7 @@
  */
 import type {HandedLogins} from './session/handed-logins.ts'
 import type {Users} from './acl/users.ts'
+import type {Figures} from './stats/ledger.ts'
 import type {Blocking} from './waiting/blocking.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 import type {CommandTable} from './command/command-table.ts'
@@ -112,11 +113,26 @@ export interface SharedSettings {
   change(change: SettingsChange): void
 }
 
+/** The statistics of a whole cluster. `counters` is null if this node cannot know them now. */
+export interface ClusterFigures {
+  readonly counters: Figures | null
+  readonly gauges: Figures
+}
+
+/** Statistics for the whole cluster: server/cluster-stats.ts. */
+export interface SharedStats {
+  /** The last known figures. Null if this node's own statistics are all that there is. */
+  readonly figures: ClusterFigures | null
+  /** Like `Rounds.join` (sizes/rounds.ts): calls `done` when `figures` is fresh. */
+  refresh(done: () => void, insists?: boolean): boolean
+}
+
 /** The parts of the engine that INFO, CONFIG, CLIENT and related commands show and set. */
 export interface ServerPort {
   readonly table: CommandTable
   readonly stats: EngineStats
   readonly settings: SharedSettings
+  readonly clusterStats: SharedStats
   readonly eviction: Eviction
   readonly expiry: Expiry
   readonly defrag: Defrag

@@ -5,11 +5,9 @@
  *
  * The sizes of requests and replies, for COMMANDLOG, are those of single commands.
  */
-import {POLLER_NAME} from '../../constants.ts'
 import {NO_DATABASE} from '../../core/execution/command/database-indexes.ts'
 import {untagged} from '../../core/execution/command/tagging.ts'
 import {requestBytes} from '../../core/execution/stats/bucket-stats.ts'
-import {countForwarded} from '../../core/execution/stats/forwarded.ts'
 import {LatencyHistogram} from '../../core/execution/command/latency-histogram.ts'
 import {withoutSecrets, asSent} from '../../core/execution/stats/monitor.ts'
 import {shownArguments} from '../../core/execution/stats/slowlog.ts'
@@ -35,11 +33,10 @@ export function meterChunk(
   const {now, lastCommand} = engine
   const {slowlog, latency} = engine.stats
   lastCommand.usec += tookUs
-  countForwarded(lastCommand, session, 'usec', tookUs)
   if (latency.isTracking) (lastCommand.latency ??= new LatencyHistogram()).add(tookUs / count)
   // A command that blocks goes to the slow log only when it is answered, so keep its time until then.
   if (count === 1 && engine.blocking.has(session)) session.blockedUs = tookUs
-  else if (slowlog.takes(tookUs) && !isOwnPoll(session, lastCommand.fullName))
+  else if (slowlog.takes(tookUs) && !isOwnPoll(lastCommand.fullName))
     slowlog.add(
       session,
       now,
@@ -93,9 +90,9 @@ export function meterLateReply(engine: Engine, session: Session, late: LateReque
   if (isLarge) largeReplies.add(session, now, bytes, args)
 }
 
-/** True for kv's own monitoring commands. Logging them would let an open dashboard fill the slow log. */
-function isOwnPoll({name}: Session, command: string): boolean {
-  return name === POLLER_NAME || /^(cluster\|(state|events|settings)|dbcount|dbsizes)$/.test(command)
+/** True for the commands with which kv's tools read the cluster's state. Logging them would fill the slow log. */
+function isOwnPoll(command: string): boolean {
+  return /^(cluster\|(state|events|settings)|dbcount|dbsizes)$/.test(command)
 }
 
 /** A request with an empty command name is a tunnel's control request, not a command. */

@@ -123,6 +123,8 @@ export class Probe implements ChannelListener {
     this.#knowsStatus = true
     this.#helloAtMs = 0
     const {login} = this.#owner
+    // After STATUS the node does not count this connection's requests as those of a client.
+    if (login !== null || this.endpoint.nodeCount === 0) this.ask(['KVBATCH', 'STATUS'], () => undefined)
     if (login !== null) this.ask(['AUTH', ...login], (reply) => isError(reply) && this.#owner.loginFailed(reply.text))
     // Detect the kind of port: a standalone port answers every user with an error that it has no cluster support.
     if (this.endpoint.nodeCount === 0)

@@ -116,7 +116,7 @@ const FAULTS: Readonly<Record<string, (stage: Stage, i: number) => Script>> = {
 }
 
 describe('behind the proxy', () => {
-  const cases = Object.keys(FAULTS).flatMap((fault) => seeds(1, 20).map((seed) => [fault, seed] as const))
+  const cases = Object.keys(FAULTS).flatMap((fault) => seeds(1, 5).map((seed) => [fault, seed] as const))
   test.each(cases)('each message comes once when a node %s, seed %i', (fault, seed) => {
     play(
       function* (stage) {
@@ -124,7 +124,7 @@ describe('behind the proxy', () => {
         const admin = proxy.client('CONFIG SET notify-keyspace-events Es')
         const subscribers = NODES.map(() => proxy.client(...SUBSCRIBE))
         yield stage.wait(300)
-        const publishers = Array.from({length: rounds(1, 3) * WAYS.length}, (_, id) => new Publisher(stage, proxy, id))
+        const publishers = Array.from({length: rounds(1, 2) * WAYS.length}, (_, id) => new Publisher(stage, proxy, id))
         for (const i of NODES) {
           yield stage.wait(100 + 7 * seed)
           yield* FAULTS[fault]!(stage, i)

@@ -3,7 +3,7 @@ import {LEVEL_DATABASES} from '../../execution/database/databases.ts'
 import {SPREAD_COMMANDS} from './spread/spread-commands.ts'
 import {swapdb} from './swap.ts'
 import {dbtake, move} from './transfer.ts'
-import {reportSizes} from '../../execution/sizes/database-sizes.ts'
+import {reportSizes} from '../../execution/sizes/size-reports.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 

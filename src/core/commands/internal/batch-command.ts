@@ -10,7 +10,7 @@ import {helpReply} from '../shared/help.ts'
 import {text} from '../shared/spec-builders.ts'
 import {attach, replay, statusOf, strayNote, tunnel} from './proxy-commands.ts'
 import {formatByOwner} from '../../../base/bucket-ranges.ts'
-import {BUCKET_COUNT} from '../../../constants.ts'
+import {BUCKET_COUNT, POLLER_NAME} from '../../../constants.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 
@@ -26,9 +26,10 @@ function hello(c: Context, more = ''): void {
   out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}) + more)
 }
 
-/** Only the probes of a proxy send this. */
+/** Only the probes of a proxy send this, so it marks the connection as one that statistics leave out. */
 function status(c: Context): void {
-  const {engine} = c
+  const {engine, session} = c
+  session.name = POLLER_NAME
   if (engine.relay !== null) engine.relay.isProxied = true
   hello(c, ` ${JSON.stringify(statusOf(engine))}`)
 }

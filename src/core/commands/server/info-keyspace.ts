@@ -1,7 +1,7 @@
 /** INFO keyspace. The average time to live is an estimate, from a few keys of buckets all over the keyspace. */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../storage/keyspace/node.ts'
-import {SAMPLED_SLOTS} from '../../execution/sizes/database-sizes.ts'
+import {SAMPLED_SLOTS} from '../../execution/sizes/size-reports.ts'
 import {servedExpiringKeys, servedKeys} from '../../execution/sizes/served-keys.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Field} from '../../execution/stats/info-field.ts'

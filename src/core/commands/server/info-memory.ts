@@ -5,6 +5,7 @@
 import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
+import type {Figures} from '../../execution/stats/ledger.ts'
 
 /** Bytes as Redis shows them to people: `1.50M`. */
 function human(bytes: number): string {
@@ -32,13 +33,36 @@ function percent(part: number, whole: number): string {
   return `${(whole === 0 ? 100 : (part * 100) / whole).toFixed(2)}%`
 }
 
-export function memory(c: Context, facts: HostFacts): readonly Field[] {
-  const {keyspace, eviction, defrag, stats} = c.engine
+type MemoryGauges = Readonly<
+  Record<
+    `${'used' | 'page' | 'extent' | 'resident' | 'heap' | 'peak' | 'max' | 'client' | 'link'}Bytes` | 'unlimited',
+    number
+  >
+>
+
+/** The sizes that add up over the nodes of a cluster. `unlimited` counts the nodes that hold data without a limit. */
+export function memoryGauges(c: Context, facts: HostFacts): Figures & MemoryGauges {
+  const {keyspace, eviction, stats, cluster} = c.engine
   const {usedBytes, pageBytes, extentBytes} = keyspace.memory.stats()
-  const {residentBytes, heapBytes, systemBytes} = facts.memory()
-  const peak = Math.max(stats.usedBytesPeak, usedBytes)
+  const {residentBytes, heapBytes} = facts.memory()
   let clientBytes = 0
   for (const {owedBytes, queuedBytes} of c.engine.host.sessions()) clientBytes += owedBytes + queuedBytes
+  return {
+    ...{usedBytes, pageBytes, extentBytes, residentBytes, heapBytes, clientBytes},
+    peakBytes: Math.max(stats.usedBytesPeak, usedBytes),
+    linkBytes: unacknowledgedBytes(c),
+    maxBytes: eviction.maxBytes,
+    unlimited: Number(eviction.maxBytes === 0 && !cluster?.self.isVoterOnly),
+  }
+}
+
+/** `gauges`: the sums of `memoryGauges` over the cluster, to describe that instead of this node. */
+export function memory(c: Context, facts: HostFacts, gauges: Figures = memoryGauges(c, facts)): readonly Field[] {
+  const {keyspace, eviction, defrag} = c.engine
+  const sizes = gauges as MemoryGauges
+  const {usedBytes, pageBytes, extentBytes, residentBytes, heapBytes, peakBytes: peak, clientBytes} = sizes
+  const maxBytes = sizes.unlimited > 0 ? 0 : sizes.maxBytes
+  const {systemBytes} = facts.memory()
   return [
     ['used_memory', usedBytes],
     ['used_memory_human', human(usedBytes)],
@@ -56,8 +80,8 @@ export function memory(c: Context, facts: HostFacts): readonly Field[] {
     ['total_system_memory', systemBytes],
     ['total_system_memory_human', human(systemBytes)],
     ...scriptMemory(c),
-    ['maxmemory', eviction.maxBytes],
-    ['maxmemory_human', human(eviction.maxBytes)],
+    ['maxmemory', maxBytes],
+    ['maxmemory_human', human(maxBytes)],
     ['maxmemory_policy', eviction.policy],
     ['allocator_frag_ratio', ratio(pageBytes, usedBytes)],
     ['allocator_frag_bytes', pageBytes - usedBytes],
@@ -70,7 +94,7 @@ export function memory(c: Context, facts: HostFacts): readonly Field[] {
     // `maxmemory` is compared with all of `used_memory`.
     ['mem_not_counted_for_evict', 0],
     ['mem_clients_normal', clientBytes],
-    ['mem_cluster_links', unacknowledgedBytes(c)],
+    ['mem_cluster_links', sizes.linkBytes],
     ['mem_allocator', 'kv-slab'],
     ['active_defrag_running', defrag.isBusy ? 1 : 0],
     ['lazyfree_pending_objects', keyspace.hasGarbage ? 1 : 0],

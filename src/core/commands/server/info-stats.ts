@@ -2,10 +2,11 @@
  * INFO stats, commandstats, errorstats and latencystats: what was counted since the start, or since CONFIG RESETSTAT.
  */
 import {REASONS, type Reason} from '../../execution/acl/denial-log.ts'
-import {peersOf, procedure} from '../../execution/cluster-wide/whole-cluster.ts'
+import {CHANNEL, PATTERN, SHARD, type Kind} from '../../execution/session/subscriptions.ts'
 import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
+import type {Figures} from '../../execution/stats/ledger.ts'
 
 const DENIED: Partial<Record<Reason, string>> = {command: 'cmd', database: 'db'}
 
@@ -16,6 +17,8 @@ function kilobytes(bytes: number): string {
 export function stats(c: Context, facts: HostFacts): readonly Field[] {
   const denied = c.engine.users.denials.counts
   const {effects, pubsub, tracking, stats: counters} = c.engine
+  const roster = c.database === null ? undefined : c.engine.relay?.roster
+  const names = (kind: Kind): number => roster?.countNames(kind) ?? pubsub.registry(kind, c.session).size
   return [
     ['total_connections_received', counters.since(facts, 'connectionsReceived')],
     ['total_commands_processed', counters.commandsProcessed],
@@ -34,9 +37,9 @@ export function stats(c: Context, facts: HostFacts): readonly Field[] {
     ['evicted_clients', counters.since(facts, 'connectionsEvicted')],
     ['keyspace_hits', counters.keyspaceHits],
     ['keyspace_misses', counters.keyspaceMisses],
-    ['pubsub_channels', pubsub.channels.size],
-    ['pubsub_patterns', pubsub.patterns.size],
-    ['pubsubshard_channels', pubsub.shardChannels.size],
+    ['pubsub_channels', names(CHANNEL)],
+    ['pubsub_patterns', names(PATTERN)],
+    ['pubsubshard_channels', names(SHARD)],
     ['pubsub_relay_dropped', c.engine.relay?.dropped ?? 0],
     ['kv_pubsub_gaps', pubsub.gapCount],
     // kv moves whole buckets, and keeps no connection for single keys.
@@ -63,65 +66,49 @@ export function stats(c: Context, facts: HostFacts): readonly Field[] {
   ]
 }
 
-type CommandCounts = readonly [name: string, calls: number, usec: number, rejected: number, failed: number]
-
-function countsOf({engine}: Context): CommandCounts[] {
-  return engine.table.all
-    .filter(({calls, rejectedCalls}) => calls + rejectedCalls > 0)
-    .map(({fullName, calls, usec, rejectedCalls, failedCalls}) => [fullName, calls, usec, rejectedCalls, failedCalls])
+/** The counters are named `calls get`, `usec get` and so on. */
+export function commandCounters({engine}: Context): Figures {
+  const counters: Record<string, number> = {}
+  for (const {fullName, calls, usec, rejectedCalls, failedCalls} of engine.table.all) {
+    if (calls + rejectedCalls <= 0) continue
+    for (const [name, value] of Object.entries({calls, usec: Math.round(usec), rejectedCalls, failedCalls}))
+      if (value > 0) counters[`${name} ${fullName}`] = value
+  }
+  return counters
 }
 
-/** Counts of the same command are added up. */
-function commandFields(counts: readonly CommandCounts[]): Field[] {
-  return [...Map.groupBy(counts, ([name]) => name)].flatMap(([name, lines]): Field[] => {
-    const sum = (i: 1 | 2 | 3 | 4): number => lines.reduce((total, line) => total + line[i], 0)
-    const [calls, usec] = [sum(1), sum(2)]
-    if (calls + sum(3) <= 0) return []
-    const time = `usec=${Math.round(usec)},usec_per_call=${(calls === 0 ? 0 : usec / calls).toFixed(2)}`
-    return [[`cmdstat_${name}`, `calls=${calls},${time},rejected_calls=${sum(3)},failed_calls=${sum(4)}`]]
+export function commandstats({engine}: Context, counters: Figures): readonly Field[] {
+  return engine.table.all.flatMap(({fullName}): Field[] => {
+    const count = (name: string): number => counters[`${name} ${fullName}`] ?? 0
+    const [calls, rejected] = [count('calls'), count('rejectedCalls')]
+    if (calls + rejected === 0) return []
+    const time = `usec=${count('usec')},usec_per_call=${(calls === 0 ? 0 : count('usec') / calls).toFixed(2)}`
+    return [
+      [`cmdstat_${fullName}`, `calls=${calls},${time},rejected_calls=${rejected},failed_calls=${count('failedCalls')}`],
+    ]
   })
 }
 
-/** The counts of commands that ran here for the clients of the wanted nodes, multiplied by `sign`. */
-function forwardedBy({engine}: Context, isWanted: (index: number) => boolean, sign: number): CommandCounts[] {
-  return engine.table.all.flatMap(({fullName, forwarded}) =>
-    [...(forwarded ?? [])]
-      .filter(([index]) => isWanted(index))
-      .map(([, {calls, usec, failedCalls}]): CommandCounts => [
-        fullName,
-        sign * calls,
-        sign * usec,
-        0,
-        sign * failedCalls,
-      ]),
-  )
+export function errorCounters({engine}: Context): Figures {
+  return Object.fromEntries(Array.from(engine.stats.errors, ([code, count]) => [`errorstat_${code}`, count]))
 }
 
-const COUNTS = procedure('command-counts', (c, asker: number) => forwardedBy(c, (index) => index === asker, 1))
-export const RESET_STATS = procedure('reset-stats', resetStats)
-export const STATS_PROCEDURES = [COUNTS, RESET_STATS]
-
-export function commandstats(c: Context): readonly Field[] {
-  return commandFields(countsOf(c))
+export function errorstats(counters: Figures): readonly Field[] {
+  const names = Object.keys(counters).filter((name) => name.startsWith('errorstat_'))
+  return names.sort().map((name) => [name, `count=${counters[name]}`])
 }
 
-/**
- * Calls `done` later with the statistics of this node's clients' commands, wherever they ran. Returns false, and does
- * not call `done`, if there is no other node to ask.
- */
-export function clusterCommandstats(c: Context, done: (fields: readonly Field[]) => void): boolean {
-  const peers = peersOf(c)
-  if (peers.length === 0) return false
-  const {selfIndex} = c.engine.cluster!
-  const own = [...countsOf(c), ...forwardedBy(c, (index) => index !== selfIndex, -1)]
-  c.engine.calls.call(peers, COUNTS, selfIndex, ({results}) => done(commandFields([...own, ...results.flat()])))
-  return true
-}
-
-export function errorstats(c: Context): readonly Field[] {
-  return [...c.engine.stats.errors]
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([code, count]) => [`errorstat_${code}`, `count=${count}`])
+/** For LATENCY HISTOGRAM: `samples get 127` counts the samples of GET above the previous bound, up to 127 us. */
+export function latencyCounters({engine}: Context): Figures {
+  const counters: Record<string, number> = {}
+  for (const {fullName, latency} of engine.table.all) {
+    let below = 0
+    for (const [us, count] of latency?.cumulative() ?? []) {
+      counters[`samples ${fullName} ${us}`] = count - below
+      below = count
+    }
+  }
+  return counters
 }
 
 export function latencystats(c: Context): readonly Field[] {
@@ -135,7 +122,7 @@ export function latencystats(c: Context): readonly Field[] {
 }
 
 /** Resets what Redis resets. Peak memory and the statistics of saves are kept. */
-function resetStats(c: Context): void {
+export function resetStats(c: Context): void {
   const {engine, effects} = c
   engine.stats.reset(engine.host.facts())
   effects.expiredKeys = 0
@@ -149,6 +136,6 @@ function resetStats(c: Context): void {
     command.rejectedCalls = 0
     command.failedCalls = 0
     command.usec = 0
-    command.latency = command.forwarded = null
+    command.latency = null
   }
 }

@@ -1,6 +1,6 @@
 /**
- * INFO: the node's statistics as text, section by section. redis_exporter and dashboards parse these names. An unknown
- * value is left out.
+ * INFO: statistics as text, section by section. redis_exporter and dashboards parse these names. An unknown value is
+ * left out. The cluster port describes one node, and the standalone port the whole cluster (cluster-stats.ts).
  */
 import {KV_VERSION, REDIS_COMPAT_VERSION} from '../../../constants.ts'
 import {isWaiting} from '../../execution/topology/bucket-health.ts'
@@ -8,22 +8,26 @@ import {ownZone} from '../../execution/topology/view.ts'
 import {modeName, replicationFields} from '../cluster/cluster-role.ts'
 import {datalogFields} from '../cluster/datalog-fields.ts'
 import {aofFields, loadingFields} from './info-disk.ts'
+import {countersOr, ofCluster} from './info-figures.ts'
 import {keyspace} from './info-keyspace.ts'
 import {memory, unacknowledgedBytes} from './info-memory.ts'
-import {clusterCommandstats, commandstats, errorstats, latencystats, stats} from './info-stats.ts'
-import {mayWait} from '../../execution/cluster-wide/whole-cluster.ts'
+import {clients, cpu} from './info-process.ts'
+import {commandCounters, commandstats, errorCounters, errorstats, latencystats, stats} from './info-stats.ts'
+import {mayWait, nodeContext} from '../../execution/cluster-wide/whole-cluster.ts'
 import {MODULES} from '../../../base/modules.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
+import type {ClusterFigures} from '../../execution/ports.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
-import type {LateReply} from '../../execution/waiting/waits.ts'
 import {searchFields} from '../search/info-search.ts'
 
-/** `facts` collects the process's statistics only once for all sections. */
-type Fields = (c: Context, facts: () => HostFacts) => readonly Field[]
+/** `facts` collects the process's statistics only once for all sections. `cluster` is null for one node's. */
+type Fields = (c: Context, facts: () => HostFacts, cluster: ClusterFigures | null) => readonly Field[]
 type Section = readonly [name: string, title: string, fields: Fields, isDefault: boolean]
 
+/** The sections that show `ClusterFigures`. */
+const OF_CLUSTER = new Set(['clients', 'memory', 'stats', 'cpu', 'commandstats', 'errorstats'])
+const OF_REQUESTS = new Set(['keyspace', 'stats', 'commandstats', 'errorstats'])
 /** The width of Redis' LRU clock, which counts seconds. */
 const LRU_CLOCK_BITS = 24
 
@@ -65,36 +69,6 @@ function server(c: Context, facts: HostFacts): readonly Field[] {
   ]
 }
 
-function clients(c: Context, facts: HostFacts): readonly Field[] {
-  const {blocking, cluster, host, parking, tracking} = c.engine
-  let connected = 0
-  let largestOutput = 0
-  let subscribed = 0
-  let watching = 0
-  let watchedKeys = 0
-  for (const {owedBytes, subscriptions, watched} of host.sessions()) {
-    connected++
-    largestOutput = Math.max(largestOutput, owedBytes)
-    if (subscriptions !== null) subscribed++
-    if (watched.size > 0) watching++
-    watchedKeys += watched.size
-  }
-  return [
-    ['connected_clients', connected],
-    ['cluster_connections', cluster?.links.all.filter(({isConnected}) => isConnected).length ?? 0],
-    ['maxclients', facts.maxClients],
-    ['client_recent_max_output_buffer', largestOutput],
-    ['blocked_clients', parking.waitingCount + blocking.count],
-    ['tracking_clients', tracking.clientCount],
-    ['pubsub_clients', subscribed],
-    ['watching_clients', watching],
-    ['clients_in_timeout_table', blocking.timedCount],
-    ['total_watched_keys', watchedKeys],
-    ['total_blocking_keys', blocking.keyCount],
-    ['total_blocking_keys_on_nokey', blocking.groupKeyCount],
-  ]
-}
-
 function persistence(c: Context, facts: HostFacts): readonly Field[] {
   return [
     // Clients that check this field before they use a node then wait until it has joined its cluster.
@@ -132,37 +106,33 @@ function replication(c: Context): readonly Field[] {
   ]
 }
 
-function cpu(facts: HostFacts): readonly Field[] {
-  const {process: whole, thread} = facts.cpu()
-  const seconds = (us: number): string => (us / 1e6).toFixed(6)
-  return [
-    ['used_cpu_sys', seconds(whole.system)],
-    ['used_cpu_user', seconds(whole.user)],
-    ['used_cpu_sys_children', seconds(0)],
-    ['used_cpu_user_children', seconds(0)],
-    ['used_cpu_sys_main_thread', seconds(thread.system)],
-    ['used_cpu_user_main_thread', seconds(thread.user)],
-  ]
-}
-
 /** The sections that do not describe the data. The sentinel port has them too. */
 export const PROCESS_SECTIONS: readonly Section[] = [
   ['server', 'Server', (c, facts) => server(c, facts()), true],
-  ['clients', 'Clients', (c, facts) => clients(c, facts()), true],
+  ['clients', 'Clients', (c, facts, cluster) => ofCluster(clients(c, facts()), cluster), true],
 ]
 
 const SECTIONS: readonly Section[] = [
   ...PROCESS_SECTIONS,
-  ['memory', 'Memory', (c, facts) => memory(c, facts()), true],
+  ['memory', 'Memory', (c, facts, cluster) => memory(c, facts(), cluster?.gauges), true],
   ['persistence', 'Persistence', (c, facts) => persistence(c, facts()), true],
-  ['stats', 'Stats', (c, facts) => stats(c, facts()), true],
+  ['stats', 'Stats', (c, facts, cluster) => ofCluster(stats(c, facts()), cluster), true],
   ['replication', 'Replication', replication, true],
   ['datalog', 'Datalog', datalogFields, true],
-  ['cpu', 'CPU', (_, facts) => cpu(facts()), true],
+  ['cpu', 'CPU', (_, facts, cluster) => ofCluster(cpu(facts()), cluster), true],
   ['modules', 'Modules', modules, true],
   ['search', 'Search', searchFields, false],
-  ['commandstats', 'Commandstats', commandstats, false],
-  ['errorstats', 'Errorstats', errorstats, true],
+  [
+    'commandstats',
+    'Commandstats',
+    (c, _, cluster) =>
+      commandstats(
+        c,
+        countersOr(cluster, () => commandCounters(c)),
+      ),
+    false,
+  ],
+  ['errorstats', 'Errorstats', (c, _, cluster) => errorstats(countersOr(cluster, () => errorCounters(c))), true],
   ['latencystats', 'Latencystats', latencystats, false],
   ['cluster', 'Cluster', (c) => [['cluster_enabled', c.database === null ? 1 : 0]], true],
   ['keyspace', 'Keyspace', keyspace, true],
@@ -174,47 +144,36 @@ export function info(c: Context): void {
 
 /** Replies with those of the sections that the request asks for. */
 export function replyInfo(c: Context, sections: readonly Section[]): void {
+  const {engine, session} = c
   const wanted = new Set(Array.from({length: c.argc - 1}, (_, i) => c.text(i + 1).toLowerCase()))
   const isAll = wanted.has('all') || wanted.has('everything')
   const isDefault = wanted.size === 0 || wanted.has('default')
   const chosen = sections.filter(([name, , , isInDefault]) => isAll || wanted.has(name) || (isDefault && isInDefault))
-  const reply = (out: ReplyWriter): void => out.verbatim('txt', parts.join('\r\n'))
-  const mayAsk = c.database !== null && mayWait(c)
+  let owed = 0
+  const done = (): void => void (--owed === 0 && later((out) => out.verbatim('txt', infoText(contextOf(), chosen))))
+  const contextOf = (): Context => Object.assign(nodeContext(engine), {session})
+  if (c.database !== null && mayWait(c)) {
+    // A client that names a section sees its own last requests in it, however often it asks.
+    const insists = session.hasUsedDatabase && chosen.some(([name]) => wanted.has(name) && OF_REQUESTS.has(name))
+    if (chosen.some(([name]) => name === 'keyspace') && engine.databaseSizes.refresh(done, insists)) owed++
+    if (chosen.some(([name]) => OF_CLUSTER.has(name)) && engine.clusterStats.refresh(done, insists)) owed++
+    if (wanted.has('keyspace')) session.hasUsedDatabase = false
+  }
+  if (owed === 0) return c.out.verbatim('txt', infoText(c, chosen))
+  const later = c.defer()
+}
+
+function infoText(c: Context, sections: readonly Section[]): string {
   let known: HostFacts | undefined
   const facts = (): HostFacts => (known ??= c.engine.host.facts())
-  let later: LateReply | undefined
-  let owed = 0
-  const parts: string[] = chosen.map(([name, title, section], i) => {
-    const done = (fields: readonly Field[]): void => {
-      parts[i] = sectionText(title, fields)
-      if (--owed === 0) later?.(reply)
-    }
-    if (!mayAsk || !asksOtherNodes(c, name, wanted.has(name), done)) return sectionText(title, section(c, facts))
-    owed++
-    return ''
-  })
-  if (owed > 0) later = c.defer()
-  else reply(c.out)
+  const cluster = c.database === null ? null : c.engine.clusterStats.figures
+  return sections.map(([, title, fields]) => sectionText(title, fields(c, facts, cluster))).join('\r\n')
 }
 
 function sectionText(title: string, fields: readonly Field[]): string {
   let text = `# ${title}\r\n`
   for (const field of fields) text += `${field[0]}:${field[1]}\r\n`
   return text
-}
-
-/** On the standalone port two sections need other nodes. If true, `done` gets the section's fields later. */
-function asksOtherNodes(
-  c: Context,
-  section: string,
-  isNamed: boolean,
-  done: (fields: readonly Field[]) => void,
-): boolean {
-  if (section !== 'keyspace') return section === 'commandstats' && clusterCommandstats(c, done)
-  const {databaseSizes} = c.engine
-  const insists = isNamed && c.session.hasUsedDatabase
-  if (insists) c.session.hasUsedDatabase = false
-  return databaseSizes.refresh(() => done(databaseSizes.fields()), insists)
 }
 
 function modules(): Field[] {

@@ -1,12 +1,18 @@
 /** LATENCY: reports delays by event and by command. core/execution/stats/latency.ts measures them. */
+import {mayWait, nodeContext} from '../../execution/cluster-wide/whole-cluster.ts'
 import {ADVICE} from '../../execution/stats/latency.ts'
 import {helpReply} from '../shared/help.ts'
+import {countersOr} from './info-figures.ts'
+import {latencyCounters} from './info-stats.ts'
 import {latencyGraph} from './latency-graph.ts'
 import {withSubcommands} from '../../execution/handlers.ts'
 import {LATENCY_SPEC} from './server-container-specs.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Command, CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 import type {LatencyEvent} from '../../execution/stats/latency.ts'
+import type {Figures} from '../../execution/stats/ledger.ts'
+import type {Answer} from '../../execution/waiting/waits.ts'
 
 function latest(c: Context): void {
   const {events} = c.engine.stats.latency
@@ -56,21 +62,38 @@ function eventText({name, samples, maxMs, latest}: LatencyEvent, now: number): s
 }
 
 function histogram(c: Context): void {
-  const commands = c.argc === 2 ? [...c.engine.table.byName.values()] : wantedCommands(c)
-  const known: Command[] = []
-  for (const {family} of commands) for (const command of family) if (command.latency !== null) known.push(command)
-  c.out.map(known.length)
-  for (const {fullName, latency} of known) {
-    const rows = latency!.cumulative()
-    c.out.bulkString(fullName)
-    c.out.map(2)
-    c.out.bulkString('calls')
-    c.out.integer(latency!.count)
-    c.out.bulkString('histogram_usec')
-    c.out.map(rows.length)
-    for (const [us, count] of rows) {
-      c.out.integer(us)
-      c.out.integer(count)
+  const {engine} = c
+  const commands = (c.argc === 2 ? [...engine.table.byName.values()] : wantedCommands(c)).flatMap(({family}) => family)
+  const isOfCluster = c.database !== null
+  const reply: Answer = (out) => {
+    const cluster = isOfCluster ? engine.clusterStats.figures : null
+    writeHistograms(
+      out,
+      commands,
+      countersOr(cluster, () => latencyCounters(nodeContext(engine))),
+    )
+  }
+  if (!isOfCluster || !mayWait(c) || !engine.clusterStats.refresh(() => later(reply))) return reply(c.out)
+  const later = c.defer()
+}
+
+function writeHistograms(out: ReplyWriter, commands: readonly Command[], counters: Figures): void {
+  const names = Object.keys(counters).filter((name) => name.startsWith('samples '))
+  const byCommand = Map.groupBy(names, (name) => name.split(' ')[1])
+  const known = commands.filter(({fullName}) => byCommand.has(fullName))
+  out.map(known.length)
+  for (const {fullName} of known) {
+    const rows = byCommand.get(fullName)!.map((name) => ({us: Number(name.split(' ')[2]), count: counters[name]!}))
+    let below = 0
+    out.bulkString(fullName)
+    out.map(2)
+    out.bulkString('calls')
+    out.integer(rows.reduce((sum, {count}) => sum + count, 0))
+    out.bulkString('histogram_usec')
+    out.map(rows.length)
+    for (const {us, count} of rows.sort((a, b) => a.us - b.us)) {
+      out.integer(us)
+      out.integer((below += count))
     }
   }
 }

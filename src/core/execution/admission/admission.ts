@@ -29,7 +29,7 @@ import {eachQueued, enterDatabase, isMasterHere} from './enter-database.ts'
 import {declaresNoWrites} from '../script/no-writes.ts'
 import {REFUSE, RUN} from '../waiting/pause.ts'
 import {ROLE_SERVING} from '../../cluster/replication/roles.ts'
-import {MANY_BUCKETS, NO_BUCKET, type Session} from '../session/session.ts'
+import {MANY_BUCKETS, NO_BUCKET, isPoller, type Session} from '../session/session.ts'
 import {
   abortTransaction,
   endTransaction,
@@ -353,14 +353,14 @@ export function rejectUnknown(c: Context): void {
 /** Answers with an error before the request has run. Inside MULTI, this makes the later EXEC fail. */
 function reject({session, engine, out}: Context, error: string): false {
   session.isTransactionBad ||= session.inTransaction
-  engine.stats.countError(error)
+  if (!isPoller(session)) engine.stats.countError(error)
   out.error(error)
   return false
 }
 
 /** Like `reject`, and counts the rejection in the command's statistics. */
 function refuse(c: Context, error: string): false {
-  c.command.rejectedCalls++
+  if (!isPoller(c.session)) c.command.rejectedCalls++
   return reject(c, error)
 }
 

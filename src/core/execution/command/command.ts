@@ -165,6 +165,8 @@ export const IS_BLOCKING = 8192
 /** The command may change databases other than the selected one. */
 export const CROSSES_DATABASES = 16_384
 export const IS_SEARCH = 32_768
+/** The proxy and the client library send the command on their own, so statistics leave it out. */
+export const IS_UNCOUNTED = 65_536
 
 /** No option has a longer name. */
 const OPTION_BYTES_MAX = 16
@@ -191,12 +193,6 @@ const OF_WHOLE_DATABASE = new Set([
 ])
 const ACROSS_DATABASES = new Set(['move', 'copy', 'swapdb', 'flushall'])
 const CONTROL = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset', 'goodbye'])
-
-export interface ForwardedCounts {
-  calls: number
-  failedCalls: number
-  usec: number
-}
 
 /**
  * A spec compiled for execution. All commands have the same object shape, and their flags are bits instead of strings.
@@ -233,8 +229,6 @@ export class Command {
    */
   usec = 0
   latency: LatencyHistogram | null = null
-  /** The share of these counts that other nodes have forwarded, keyed by their member index. */
-  forwarded: Map<number, ForwardedCounts> | null = null
 
   constructor(spec: CommandSpec, parent?: CommandSpec) {
     this.spec = spec
@@ -348,6 +342,7 @@ function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: st
     (has('no_auth') ? IS_NO_AUTH : 0) |
     (has('no_multi') ? IS_NO_MULTI : 0) |
     (has('admin') ? IS_ADMIN : 0) |
+    (fullName.startsWith('kvbatch') ? IS_UNCOUNTED : 0) |
     (has('skip_monitor') ? IS_SKIP_MONITOR : 0) |
     (!parent && CONTROL.has(spec.name) ? IS_TRANSACTION_CONTROL : 0) |
     (FOR_SUBSCRIBERS.has(fullName) ? IS_FOR_SUBSCRIBERS : 0)

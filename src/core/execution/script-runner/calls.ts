@@ -22,14 +22,13 @@ import {
   CROSSES_DATABASES,
 } from '../command/command.ts'
 import {Context, ERR_OUT_OF_MEMORY} from '../context.ts'
-import {MANY_BUCKETS, NO_BUCKET} from '../session/session.ts'
+import {MANY_BUCKETS, NO_BUCKET, isPoller} from '../session/session.ts'
 import {UndoLog} from '../../storage/changes/undo-log.ts'
 import {tagKeys} from '../command/tagging.ts'
 import {ERR_NO_CLUSTER, type Database} from '../database/databases.ts'
 import {NOT_ALL_HERE, isOnlyHere} from '../database/reach.ts'
 import {reachOf, NO_DATABASE} from '../command/database-indexes.ts'
 import {ERR_RECEIPT_KEY} from '../../../base/receipt-key.ts'
-import {countForwarded} from '../stats/forwarded.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {CallServer} from '../script/lua-calls.ts'
 import type {Command} from '../command/command.ts'
@@ -157,11 +156,9 @@ export class Calls implements CallServer {
   /** Removes a short script's commands from the statistics, because the script was undone and will run again. */
   uncount(): void {
     const {stats} = this.#engine
-    for (const command of this.#executed.slice(0, this.#count)) {
-      command.calls--
-      countForwarded(command, this.context.session, 'calls', -1)
-    }
-    stats.commandsEver -= this.#count
+    const count = isPoller(this.context.session) ? 0 : this.#count
+    for (const command of this.#executed.slice(0, count)) command.calls--
+    stats.commandsEver -= count
     stats.keyspaceHits = this.#hitsBefore
     stats.keyspaceMisses = this.#missesBefore
   }

@@ -2,6 +2,7 @@
  * The engine's state for one client connection. The driver (src/node) creates it, passes it with each request, and
  * tells the engine when it closes.
  */
+import {POLLER_NAME} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import type {User} from '../acl/user.ts'
@@ -197,4 +198,9 @@ export class Session implements Watcher {
     this.activeAt = now
     this.isAuthenticated = isAuthenticated
   }
+}
+
+/** True for a connection with which kv watches a node. Statistics and the slow log leave its requests out. */
+export function isPoller({name}: Pick<Session, 'name'>): boolean {
+  return name === POLLER_NAME
 }

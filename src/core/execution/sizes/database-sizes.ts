@@ -1,112 +1,68 @@
 /**
- * Collects the sizes of all databases, for INFO. Some applications send that on every connection, so it must be cheap.
- * All clients that arrive during a round share the next one. A round has up to two steps:
+ * Collects the sizes of all databases, for INFO. A round (rounds.ts) has up to three steps, and ends as soon as its
+ * reports cover every bucket exactly once:
  *
- *   call    each master reports its running totals. That is all if the reports cover every bucket exactly once
- *   ask     otherwise, as while a bucket moves or beside an older node, requests follow the buckets to their masters
+ *   masters    each master reports its running totals
+ *   replicas   the replicas of a master that is slow to answer report in its place
+ *   requests   otherwise, as while a bucket moves or if it has no replica, requests follow the buckets to their masters
  *
- * A slow master is not asked again until it has answered. Its last answer is used meanwhile.
- *
- * Even a call wakes every master, so its cost grows with the cluster. Rounds are therefore rationed: when INFO comes
- * more often, it shows the sizes of the last round.
+ * A slow master is not called again until it has answered. A database that has no master keeps its last known size, and
+ * INFO names it.
  */
-import {levelOf} from '../../../base/feature-level.ts'
+import {LEVEL_10, levelOf} from '../../../base/feature-level.ts'
 import {SPREAD_TAG, isLive} from '../../../base/spread.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
+import {ROLE_DOWN} from '../../cluster/replication/roles.ts'
 import {takeCensus} from './census.ts'
-import {servedExpiringKeys, servedKeys} from './served-keys.ts'
-import {isHiddenTag, type KeyCount} from '../../storage/keyspace/database-keys.ts'
+import {ROUND_PATIENCE_MS, Rounds} from './rounds.ts'
 import {ALL_BUCKETS_CHECKSUM} from '../../storage/keyspace/served-counts.ts'
-import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../storage/keyspace/node.ts'
-import type {Procedure} from '../../cluster/peer/calls.ts'
+import {
+  REPORT_REPLICAS,
+  REPORT_SIZES,
+  reportReplicas,
+  reportSizes,
+  spreadSize,
+  type Report,
+  type SizesEngine,
+} from './size-reports.ts'
+import type {Member} from '../../cluster/map/member.ts'
 import type {Field} from '../stats/info-field.ts'
-import type {Database, Databases} from '../database/databases.ts'
-import type {DataPort, ClusterPort} from '../ports.ts'
 
-/** INFO waits this long for the masters of the databases. Then it uses their last reports. */
-const PATIENCE_MS = 300
-
-/** A token bucket: a node may start ROUNDS_SAVED_MAX rounds in a burst, and earns another one every ROUND_MS. */
-const ROUNDS_SAVED_MAX = 20
-const ROUND_MS = 250
-
-type SizesEngine = DataPort & ClusterPort & {readonly databases: Databases}
-
-export const SAMPLED_SLOTS = 8
 /** Stands in `#asked` for the census of the spread database, which asks all masters. */
 const ALL_MASTERS = -1
-
 /** A process of this feature level answers `REPORT_SIZES`. */
 const LEVEL_REPORTS = 9
+/** A node that has had no lease for longer than the slowest failover stops waiting for other nodes. */
+const CUT_OFF_MS = 2_000
+/** Sizes that another node has collected replace this node's own once those are this old. */
+const FRESH_MS = 1_000
 
-/** One master's share of all databases. `keys` and `expiring` count its keys in the spread database. */
-interface Report extends KeyCount {
-  /** The tag and INFO line of each ordinary database that the master serves. */
-  readonly sizes: readonly (readonly [number, string])[]
-  /** A checksum of the set of buckets that the master serves. */
-  readonly checksum: number
-}
+export type SizeLines = readonly (readonly [tag: number, size: string])[]
 
-export const REPORT_SIZES: Procedure<{readonly engine: SizesEngine}, null, Report> = {
-  name: 'database-sizes',
-  run: ({engine}, _, answer) => answer(reportSizes(engine)),
-}
-
-export function reportSizes(engine: SizesEngine): Report {
-  const {databases, roles, keyspace} = engine
-  const sizes: [number, string][] = []
-  for (let index = 0; index < databases.count; index++) {
-    const database = databases.of(index)
-    if (!database.isSpread && roles.isServing(database.bucket))
-      sizes.push([database.tag, databaseSize(engine, database)])
-  }
-  let [keys, expiring] = [servedKeys(engine), servedExpiringKeys(engine)]
-  for (let tag = 0; tag < (databases.spread?.databases ?? 0); tag++) {
-    if (!isHiddenTag(databases.spread, tag) || !roles.isServing(databases.withTag(tag).bucket)) continue
-    keys -= keyspace.tags.keys[tag]!
-    expiring -= keyspace.tags.expiring[tag]!
-  }
-  return {sizes, keys, expiring, checksum: keyspace.served.checksum}
-}
-
-/** The INFO line of the spread database, which has no estimate of the time to live. */
-function spreadSize({keys, expiring}: KeyCount): string {
-  return keys === 0 ? '' : `keys=${keys},expires=${expiring},avg_ttl=0`
-}
-
-/** The database's INFO line, without its name. Empty if the database has no keys. */
-function databaseSize({keyspace: keys, now}: DataPort, {tag, bucket}: Database): string {
-  const {tags, dict, memory} = keys
-  if (tags.keys[tag] === 0) return ''
-  const ttls: number[] = []
-  const look = (node: number): void => {
-    if ((nodeFlags(memory, node) & FLAG_EXPIRES) !== 0 && tags.of(node) === tag)
-      ttls.push(Math.max(0, expireAt(memory, node) - now))
-  }
-  const table = keys.table(bucket)
-  const slots = tags.expiring[tag] === 0 ? 0 : Math.min(dict.slots(table), SAMPLED_SLOTS)
-  for (let slot = 0; slot < slots; slot++) dict.visit(table, slot, look)
-  const averageMs = Math.round(ttls.reduce((sum, ms) => sum + ms / ttls.length, 0))
-  return `keys=${tags.keys[tag]},expires=${tags.expiring[tag]},avg_ttl=${averageMs}`
+interface Round {
+  step: 'masters' | 'replicas' | 'requests'
+  /** When the step goes on without the missing answers, in monotonic ms. */
+  until: number
+  readonly reports: Report[]
+  /** The masters that have not reported. */
+  readonly silent: Set<Member>
+  /** The tags of the databases whose sizes the round has not found yet. */
+  readonly missing: Set<number>
+  readonly end: () => void
 }
 
 export class DatabaseSizes {
   readonly #engine: SizesEngine
+  readonly #rounds = new Rounds((end) => this.#begin(end))
+  #round: Round | null = null
   /** The last known INFO line of each database, by tag. */
   readonly #sizes = new Map<number, string>()
-  /** The member indexes of the masters that have not answered yet. */
+  /** The tags of the databases that the last round has not reached, and when it ended, in monotonic ms. */
+  #unreached: ReadonlySet<number> = new Set()
+  #endedAt = Number.NEGATIVE_INFINITY
+  /** The member indexes of the masters that owe the answer to a call, and to a request. */
+  readonly #called = new Set<number>()
   readonly #asked = new Set<number>()
-  /**
-   * The callbacks that wait for the current round, or null if none is running. `#next` has those for the next round.
-   */
-  #round: (() => void)[] | null = null
-  #next: (() => void)[] = []
-  /** Monotonic ms at which this round ends without the missing answers. */
-  #until = 0
-  /** The number of peers that have not answered the last call. */
-  #owedReports = 0
-  /** The state of the token bucket: the rounds earned up to this monotonic ms are spent. */
-  #spentUntil = Number.NEGATIVE_INFINITY
 
   constructor(engine: SizesEngine) {
     this.#engine = engine
@@ -116,127 +72,169 @@ export class DatabaseSizes {
   fields(): Field[] {
     const {databases} = this.#engine
     const fields: Field[] = []
-    this.#addUp([])
+    const isAllKnown = this.#addUp([])
     for (let index = 0; index < databases.count; index++) {
       const size = this.#sizes.get(databases.of(index).tag)
       if (size) fields.push([`db${index}`, size])
     }
-    return fields
+    if (isAllKnown || this.#unreached.size === 0) return fields
+    const unreached = databases.indexes.filter((index) => this.#unreached.has(databases.of(index).tag))
+    return [...fields, ['kv_unreachable_databases', unreached.join(' ')]]
+  }
+
+  get lines(): SizeLines {
+    return [...this.#sizes]
+  }
+
+  /** Takes the sizes that another node has just collected, for an INFO that cannot wait or cannot reach a master. */
+  adopt(lines: SizeLines): void {
+    if (this.#engine.cluster!.now - this.#endedAt > FRESH_MS && this.#round === null) this.#note(lines)
+  }
+
+  /** Like `Rounds.join`: calls `done` when the sizes are fresh. */
+  refresh(done: () => void, insists: boolean): boolean {
+    return this.#rounds.join(done, this.#engine.cluster?.now ?? 0, insists)
   }
 
   tick(): void {
-    if (this.#round !== null && this.#engine.cluster!.now > this.#until) this.#end(this.#round)
+    const round = this.#round
+    if (round?.step === 'requests') this.#endIfAnswered(round)
+    else if (round !== null && this.#engine.cluster!.now > round.until) this.#goOn(round)
   }
 
-  /**
-   * Calls `done` later, when the sizes are fresh or PATIENCE_MS has passed. Returns false, and never calls it, if there
-   * is no master to wait for or the rounds are spent. `insists` ignores the limit on rounds.
-   */
-  refresh(done: () => void, insists: boolean): boolean {
-    if (this.#next.length === 0 && !this.#spendRound() && !insists) return false
-    if (this.#round === null) return this.#begin([done])
-    this.#next.push(done)
-    return true
-  }
-
-  #spendRound(): boolean {
-    const now = this.#engine.cluster?.now ?? 0
-    const until = Math.max(this.#spentUntil, now - ROUNDS_SAVED_MAX * ROUND_MS) + ROUND_MS
-    if (until <= now) this.#spentUntil = until
-    return until <= now
-  }
-
-  #begin(round: (() => void)[]): boolean {
-    const {cluster, databases, roles} = this.#engine
-    if (!cluster?.isInTouch || databases.forwarding === null || roles.isPassing) return false
-    if (roles.servingCount === BUCKET_COUNT || !(this.#call(round) || this.#ask(round))) return false
+  #begin(end: () => void): void {
+    const {calls, cluster, databases, roles} = this.#engine
+    if (cluster === null || databases.forwarding === null || roles.isPassing) return end()
+    if (roles.servingCount === BUCKET_COUNT) return end()
+    const used = databases.indexes.map((index) => databases.of(index))
+    const indexes = isLive(databases.spread) ? null : used.map(({bucket}) => cluster.map.master[bucket])
+    const masters = calls.peers.filter(({index, isVoterOnly}) => indexes?.includes(index) ?? !isVoterOnly)
+    const missing = new Set(used.map(({tag}) => tag))
+    const until = cluster.now + ROUND_PATIENCE_MS
+    const round: Round = {step: 'masters', until, reports: [], silent: new Set(masters), missing, end}
     this.#round = round
-    this.#until = cluster.now + PATIENCE_MS
-    return true
-  }
-
-  /**
-   * Calls the masters for their reports. Returns false if they cannot be called, or one has not answered the last call.
-   */
-  #call(round: readonly (() => void)[]): boolean {
-    const {calls, cluster, databases} = this.#engine
-    const masters = isLive(databases.spread)
-      ? null
-      : databases.indexes.map((index) => cluster!.map.master[databases.of(index).bucket])
-    const peers = calls.peers.filter(({index, isVoterOnly}) => masters?.includes(index) ?? !isVoterOnly)
-    if (
-      this.#owedReports > 0 ||
-      peers.length === 0 ||
-      peers.some(({incarnation}) => levelOf(incarnation) < LEVEL_REPORTS)
-    )
-      return false
-    const reports: Report[] = []
-    this.#owedReports = peers.length
+    const answerCalls = masters.every(({incarnation}) => levelOf(incarnation) >= LEVEL_REPORTS)
+    const ready = answerCalls && !this.#isCutOff ? masters.filter(({index}) => !this.#called.has(index)) : []
+    let owed = ready.length
     // One call each, so that a slow master does not hold back the reports of the others.
-    for (const peer of peers) {
-      calls.call([peer], REPORT_SIZES, null, ({results}) => {
-        this.#owedReports--
-        if (this.#round !== round) return
-        for (const report of results) reports.push(this.#noteSizes(report))
-        if (this.#owedReports === 0 && (this.#addUp(reports) || !this.#ask(round))) this.#end(round)
+    for (const master of ready) {
+      this.#called.add(master.index)
+      calls.call([master], REPORT_SIZES, null, ({results}) => {
+        this.#called.delete(master.index)
+        if (this.#round !== round || round.step !== 'masters') return
+        round.reports.push(...results)
+        if (results.length > 0) round.silent.delete(master)
+        if (--owed === 0) this.#goOn(round)
       })
     }
-    return true
+    if (ready.length === 0) this.#goOn(round)
   }
 
-  #noteSizes(report: Report): Report {
-    for (const [tag, size] of report.sizes) this.#sizes.set(tag, size)
-    return report
+  get #isCutOff(): boolean {
+    const {now, gate, isAdmitted, isGone} = this.#engine.cluster!
+    // A node that was just admitted has not had a lease yet.
+    return !isAdmitted || isGone || (Number.isFinite(gate.leaseUntil) && now > gate.leaseUntil + CUT_OFF_MS)
   }
 
-  /** Adds up the reports, including this node's own. Returns true if together they cover all databases. */
-  #addUp(others: readonly Report[]): boolean {
-    const {spread, count} = this.#engine.databases
-    const reports = [...others, this.#noteSizes(reportSizes(this.#engine))]
-    if (!isLive(spread)) return new Set(reports.flatMap(({sizes}) => sizes.map(([tag]) => tag))).size >= count
-    const sum = (name: keyof KeyCount | 'checksum'): number => reports.reduce((total, one) => total + one[name], 0)
-    if (sum('checksum') !== ALL_BUCKETS_CHECKSUM) return false
-    this.#sizes.set(SPREAD_TAG, spreadSize({keys: sum('keys'), expiring: sum('expiring')}))
-    return true
+  /** Ends the round, or begins its next step. */
+  #goOn(round: Round): void {
+    const {level} = this.#engine.cluster!.map
+    if (this.#addUp(round.reports, round.missing) || this.#isCutOff) this.#end(round)
+    else if (round.step === 'masters' && round.silent.size > 0 && level >= LEVEL_10) this.#callReplicas(round)
+    else this.#ask(round)
+  }
+
+  #callReplicas(round: Round): void {
+    const {calls, cluster} = this.#engine
+    const slow = Array.from(round.silent, ({index}) => index)
+    round.step = 'replicas'
+    round.until = cluster!.now + ROUND_PATIENCE_MS
+    round.reports.push(reportReplicas(this.#engine, slow))
+    const peers = calls.peers.filter(({index, isVoterOnly}) => !isVoterOnly && !slow.includes(index))
+    calls.call(peers, REPORT_REPLICAS, slow, ({results}) => {
+      if (this.#round !== round || round.step !== 'replicas') return
+      round.reports.push(...results)
+      this.#goOn(round)
+    })
   }
 
   /**
-   * Asks for the sizes with requests that follow the buckets to their masters. Returns false if there is no master to
-   * wait for.
+   * Notes the sizes in the reports and in this node's own, and takes their tags out of `missing`. Returns true if the
+   * reports cover all databases.
    */
-  #ask(round: readonly (() => void)[]): boolean {
-    const {cluster, databases, roles} = this.#engine
-    let owed = 0
-    for (const index of databases.indexes) {
-      const {bucket, isSpread} = databases.of(index)
-      const slot = isSpread ? ALL_MASTERS : cluster!.map.master[bucket]!
-      if (roles.isServing(bucket) || this.#asked.has(slot)) continue
-      this.#asked.add(slot)
-      owed++
-      const take = (answer: KeyCount | string): void => {
-        this.#asked.delete(slot)
-        if (typeof answer === 'string') this.#note(answer)
-        else this.#sizes.set(SPREAD_TAG, spreadSize(answer))
-        if (--owed === 0) this.#end(round)
-      }
-      if (isSpread) takeCensus(this.#engine, index, false, take)
-      else databases.forwarding!.ask(index, ['DBSIZES'], (reply) => take(reply.toString('latin1')))
+  #addUp(others: readonly Report[], missing?: Set<number>): boolean {
+    const {spread, count} = this.#engine.databases
+    const reports = [...others, reportSizes(this.#engine)]
+    const lines = new Map(reports.flatMap(({sizes}) => sizes))
+    if (isLive(spread) && sumOf(reports).checksum === ALL_BUCKETS_CHECKSUM)
+      lines.set(SPREAD_TAG, spreadSize(sumOf(reports)))
+    this.#note([...lines], missing)
+    return lines.size >= count
+  }
+
+  #note(lines: SizeLines, missing?: Set<number>): void {
+    for (const [tag, size] of lines) {
+      this.#sizes.set(tag, size)
+      missing?.delete(tag)
     }
-    return owed > 0
   }
 
-  /** Takes a reply to DBSIZES, and ignores an error. */
-  #note(reply: string): void {
-    if (reply.startsWith('+'))
-      for (const [, tag, size] of reply.matchAll(/(\d+):(\S*)/g)) this.#sizes.set(Number(tag), size!)
+  /** Asks for the missing sizes with requests that follow the buckets to their masters. */
+  #ask(round: Round): void {
+    const {databases} = this.#engine
+    round.step = 'requests'
+    for (const [slot, index] of this.#reachable(round)) {
+      if (this.#asked.has(slot)) continue
+      this.#asked.add(slot)
+      const take = (lines: SizeLines): void => {
+        this.#asked.delete(slot)
+        this.#note(lines, this.#round?.missing)
+        if (this.#round?.step === 'requests') this.#endIfAnswered(this.#round)
+      }
+      if (slot !== ALL_MASTERS) databases.forwarding!.ask(index, ['DBSIZES'], (reply) => take(parseSizes(reply)))
+      else
+        takeCensus(this.#engine, index, false, (sum) =>
+          take(typeof sum === 'string' ? [] : [[SPREAD_TAG, spreadSize(sum)]]),
+        )
+    }
+    this.#endIfAnswered(round)
   }
 
-  #end(round: readonly (() => void)[]): void {
-    if (this.#round !== round) return
-    const next = this.#next
+  /** For each master that has a missing database, or for ALL_MASTERS, the index of one such database. */
+  #reachable({missing}: Round): Map<number, number> {
+    const {cluster, databases, roles} = this.#engine
+    const slots = new Map<number, number>()
+    for (const index of databases.indexes) {
+      const {bucket, isSpread, tag} = databases.of(index)
+      if (!missing.has(tag) || (isSpread ? roles.role.includes(ROLE_DOWN) : roles.role[bucket] === ROLE_DOWN)) continue
+      slots.set(isSpread ? ALL_MASTERS : cluster!.map.master[bucket]!, index)
+    }
+    return slots
+  }
+
+  /** A request is awaited for as long as its database has a master, however slow that is. */
+  #endIfAnswered(round: Round): void {
+    if (this.#isCutOff || this.#asked.size === 0 || this.#reachable(round).size === 0) this.#end(round)
+  }
+
+  #end(round: Round): void {
+    // If some buckets of the spread database have no master, the others are better than an old sum or none.
+    if (round.missing.has(SPREAD_TAG) && (round.silent.size === 0 || !this.#sizes.get(SPREAD_TAG)))
+      this.#sizes.set(SPREAD_TAG, spreadSize(sumOf([...round.reports, reportSizes(this.#engine)])))
     this.#round = null
-    this.#next = []
-    const hasNext = next.length > 0 && this.#begin(next)
-    for (const done of hasNext ? round : [...round, ...next]) done()
+    this.#unreached = round.missing
+    this.#endedAt = this.#engine.cluster!.now
+    round.end()
   }
+}
+
+function sumOf(reports: readonly Report[]): Omit<Report, 'sizes'> {
+  const sum = (name: 'keys' | 'expiring' | 'checksum'): number => reports.reduce((total, one) => total + one[name], 0)
+  return {keys: sum('keys'), expiring: sum('expiring'), checksum: sum('checksum')}
+}
+
+/** Reads a reply to DBSIZES. An error has no sizes. */
+function parseSizes(reply: Buffer): SizeLines {
+  const text = reply.toString('latin1')
+  return text.startsWith('+') ? Array.from(text.matchAll(/(\d+):(\S*)/g), ([, tag, size]) => [Number(tag), size!]) : []
 }

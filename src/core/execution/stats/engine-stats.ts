@@ -47,6 +47,11 @@ export class EngineStats {
     return this.commandsEver - this.#commandsBefore
   }
 
+  /** Takes a command out of `commandsProcessed`, because another node counts it. */
+  uncountCommand(): void {
+    this.#commandsBefore++
+  }
+
   /** `text`: the error as the client gets it, without the `-`. */
   countError(text: string): void {
     const end = text.indexOf(' ')

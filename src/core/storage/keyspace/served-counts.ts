@@ -8,7 +8,7 @@ import {BUCKET_COUNT} from '../../../constants.ts'
  * A bucket's share of the checksum of a set of buckets. The numbers are scattered, so that different sets hardly ever
  * have the same sum.
  */
-function checksumOf(bucket: number): number {
+export function checksumOf(bucket: number): number {
   const mixed = Math.imul(bucket + 1, 0x9e3779b1)
   return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0
 }

@@ -3,9 +3,11 @@ import {Dispatcher} from '../../../core/routing/dispatcher.ts'
 import {Session} from '../../../core/execution/session/session.ts'
 import {SimNode} from '../sim-node.ts'
 import {SimConnection, type ConnectionOwner, type Outlet} from './sim-connection.ts'
+import {SIM_FACTS} from './sim-facts.ts'
 import {SimLink, type LinkOwner} from './sim-link.ts'
 import type {Member} from '../../../core/cluster/map/member.ts'
 import type {Barrier} from '../../../core/cluster/replication/gate.ts'
+import type {HostFacts} from '../../../core/execution/host.ts'
 import type {EventLoop} from '../../../tunnel/event-loop.ts'
 import type {ForwardingHost} from '../../../core/routing/host.ts'
 import type {TunnelPool} from '../../../core/routing/tunnel-pool.ts'
@@ -141,6 +143,10 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
   override sessions(): Iterable<Session> {
     // The base class asks while it restores a snapshot of the map, before these fields exist.
     return #connections in this ? this.#clients.map(({session}) => session) : []
+  }
+
+  override facts(): HostFacts {
+    return SIM_FACTS
   }
 
   override complete(session: Session, write: (out: ReplyWriter) => void): void {

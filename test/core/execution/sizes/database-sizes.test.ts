@@ -6,7 +6,7 @@
 import {expect, onTestFinished, test, vi} from 'vitest'
 import {makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
-import {REPORT_SIZES} from '../../../../src/core/execution/sizes/database-sizes.ts'
+import {REPORT_SIZES} from '../../../../src/core/execution/sizes/size-reports.ts'
 import {Simulation} from '../../../../src/verify/sim/simulation.ts'
 import {Stage} from '../../../../src/verify/sim/stage.ts'
 import {bucketOf} from '../../../../src/verify/workload/databases.ts'
@@ -14,8 +14,8 @@ import {encode} from '../../support.ts'
 import type {StandaloneNode} from '../../../../src/verify/sim/standalone/standalone-node.ts'
 
 /** Three nodes with a spread database. `level`: the highest of the last one. */
-function start(level?: number): Stage {
-  const shape = {nodes: 3, replicas: 1, buckets: BUCKET_COUNT, isStandalone: true, isSpread: true}
+function start(level?: number, replicas = 1): Stage {
+  const shape = {nodes: 3, replicas, buckets: BUCKET_COUNT, isStandalone: true, isSpread: true}
   const sim = new Simulation({seed: 1, seconds: 0, clocks: 'exact', ...shape, ...(level && {level})})
   const stage = new Stage(sim)
   sim.begin(0, true)
@@ -86,6 +86,23 @@ test('a bucket that moves is counted once, and a master that hangs delays INFO o
   const since = stage.now
   expect(connect(stage)('INFO keyspace')).toContain(`db0:keys=${keys},`)
   expect(stage.now - since).toBeLessThan(500)
+})
+
+test.each([
+  ['its replicas answer for it', 1, 500],
+  ['INFO waits for it if it has no replicas', 0, 700],
+])('a slow master makes no database look empty or outdated: %s', (_, replicas, withinMs) => {
+  const stage = start(undefined, replicas)
+  const slow = stage.node(stage.leader === 1 ? 2 : 1)
+  expect(connect(stage)('INFO keyspace')).not.toContain('db')
+  for (let database = 1; database < 16; database++) connect(stage, database)('SET a 1')
+  for (let i = 0; i < 50; i++) connect(stage)(`SET key:${i} 1`)
+  const since = stage.now
+  slow.pause()
+  stage.sim.schedule.after(600, () => slow.resume())
+  const text = connect(stage)('INFO')
+  expect([text.match(/db\d+:keys=1,/g)?.length, text.includes('db0:keys=50,')]).toEqual([15, true])
+  expect(stage.now - since).toBeLessThan(withinMs)
 })
 
 test('beside a node of feature level 8 the counts are the same, and it gets no call that it does not know', () => {

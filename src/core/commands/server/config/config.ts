@@ -12,9 +12,8 @@ import {changeCatalog, newToken} from '../../../execution/cluster-wide/catalog-c
 import {ERR_SYNTAX} from '../../../execution/context.ts'
 import {withSubcommands} from '../../../execution/handlers.ts'
 import {helpReply} from '../../shared/help.ts'
-import {RESET_STATS} from '../info-stats.ts'
+import {resetStatsCommand} from '../cluster-stats.ts'
 import {CONFIG_SPEC} from '../server-container-specs.ts'
-import {onAllNodes} from '../../../execution/cluster-wide/whole-cluster.ts'
 import {eventsEntry, inScope} from './config-cluster.ts'
 import {applySettings, failed, isSetting, namesOf, scopeOf, trySettings, valueOf, valuesOf} from './config-table.ts'
 import type {Assignment} from '../../../execution/ports.ts'
@@ -123,7 +122,7 @@ function wrongName(c: Context): string | null {
 export const CONFIG_COMMAND: CommandSpec = withSubcommands(CONFIG_SPEC, {
   get,
   set,
-  resetstat: (c) => onAllNodes(c, RESET_STATS, undefined),
+  resetstat: resetStatsCommand,
   rewrite: (c) =>
     c.fail(c.engine.settings.hasFile ? ERR_NO_REWRITE : 'ERR The server is running without a config file'),
   help: (c) => helpReply(c, CONFIG_SPEC),
