@@ -9,6 +9,8 @@
  *                               no reply. Names the next request, so that its messages arrive once however often it
  *                               runs
  *   REPLAY cursor ageMs [proof] sends the messages that the subscriber has missed. The reply is a `Replay`
+ *   PUTBACK token checksum      pushes back what was last popped for that connection, if the reply had this CRC-32.
+ *                               From feature level 10 on
  *   TUNNEL                      after its reply the connection is a tunnel (tunnel/). Each stream begins with an
  *                               `Opening`
  *   ACTIVE command              no reply. The client has run this command on a lane

@@ -1,4 +1,5 @@
 /** Blocking commands keep waiting across a loss, and what was popped reaches the client or goes back. */
+import {crc32} from 'node:zlib'
 import {describe, expect, test} from 'vitest'
 import {Rig} from './rig.ts'
 
@@ -52,6 +53,24 @@ describe('blocking commands', () => {
     rig.node.say('-NOPERM no')
     expect([rig.node.state, rig.warnings]).toEqual(['closed', [expect.stringContaining('cannot put back')]])
   })
+
+  test.each(['NOPERM no', 'OOM no'])(
+    'after the error %s, the proxy asks the nodes to push the element back',
+    (error) => {
+      const rig = Rig.attached()
+      rig.send('BRPOP q 0')
+      rig.node.say('>1|+kv-blocked')
+      rig.session.closed()
+      rig.turn()
+      rig.node.say(POPPED)
+      rig.node.greet()
+      expect(rig.node.got()).toEqual(['RUN', 'RPUSH q job'])
+      rig.node.say(`-${error}`)
+      expect(rig.node.got()).toEqual([`KVBATCH PUTBACK t1 ${crc32(`${POPPED.replaceAll('|', '\r\n')}\r\n`)}`])
+      rig.node.say('+OK')
+      expect([rig.node.state, rig.warnings]).toEqual(['closed', []])
+    },
+  )
 
   test('at a stop the client gets what was popped, or else a close', () => {
     for (const isPopped of [true, false]) {

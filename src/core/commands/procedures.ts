@@ -3,6 +3,7 @@ import {HAND_LOGINS} from '../execution/session/handed-logins.ts'
 import {MESSAGE_PROCEDURES} from '../execution/cluster-wide/delivery.ts'
 import {BUSY_PROCEDURES} from '../execution/cluster-wide/busy-ping.ts'
 import {REPORT_REPLICAS, REPORT_SIZES} from '../execution/sizes/size-reports.ts'
+import {PUT_BACK} from './internal/proxy-commands.ts'
 import {CONFIG_PROCEDURES} from './server/config/config-cluster.ts'
 import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
 import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
@@ -26,6 +27,7 @@ const ALL: readonly NodeProcedure<never, unknown>[] = [
   HOLD_CLIENTS,
   ...LOG_PROCEDURES,
   ...MESSAGE_PROCEDURES,
+  PUT_BACK,
   REPORT_REPLICAS,
   REPORT_SIZES,
   SET_EXPORT_PASSWORD,

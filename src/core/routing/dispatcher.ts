@@ -19,6 +19,8 @@ import {NO_BUCKET, type Session} from '../execution/session/session.ts'
 import {spreadBucketOf} from '../execution/database/spread-buckets.ts'
 import {writeKeys} from '../execution/tracking/tracking.ts'
 import {BatchReceiver} from './batch-receiver.ts'
+import {LastPops} from './entry/last-pops.ts'
+import {putBackOf} from './entry/put-back.ts'
 import {BatchSender} from './sender/batch-sender.ts'
 import {DeliveryRounds} from './entry/delivery-rounds.ts'
 import {Forwarder, type ForwarderDispatch} from './entry/forwarder.ts'
@@ -38,7 +40,7 @@ import {STREAM_IDLE_MS} from '../../tunnel/limits.ts'
 import type {BatchRunner} from './master/batch-runner.ts'
 import type {Sender} from './outgoing/dispatch.ts'
 import type {BlockedRequest} from '../execution/waiting/blocking.ts'
-import type {Forwarding} from '../execution/database/forwarding.ts'
+import {PUT_BACK_NAME, type Forwarding} from '../execution/database/forwarding.ts'
 import type {Listening} from './spread/listening.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {EventLoop} from '../../tunnel/event-loop.ts'
@@ -70,6 +72,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly tunnels: TunnelPool
   readonly queues: QueuePool = new QueuePool(this)
   readonly listeners = new Set<Listening>()
+  readonly lastPops = new LastPops()
   readonly joinedReplies = new ReplyWriter()
   readonly #host: ForwardingHost
   readonly #idling = new Set<{closeIdle(): boolean}>()
@@ -125,6 +128,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     const {cluster} = this.engine
     if (cluster === null) return
     this.tunnels.tick(cluster)
+    this.lastPops.tick(this.loop.now())
     for (const listener of this.listeners) listener.listen()
   }
 
@@ -238,12 +242,24 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     this.#host.find(session)?.push((out) => writeNote(out, NOTE_INVALIDATE, () => keys && writeKeys(out, keys)))
   }
 
+  served({session, command, request}: BlockedRequest, reply: Buffer): void {
+    const putBack = putBackOf(command, request)
+    if (putBack !== null) this.lastPops.note(session, putBack, reply, this.loop.now())
+  }
+
+  putBackLast(token: string, checksum: number): boolean {
+    const pop = this.lastPops.take(token, checksum)
+    if (pop !== null) this.putBack(pop.database, pop.args)
+    return pop !== null
+  }
+
   putBack(database: number, args: readonly (string | Buffer)[]): void {
     const sender = this.ask(database, args, (reply) => {
       const text = reply.toString().trim()
       if (!text.startsWith('-')) return
       this.#host.log.warn({database, error: text.slice(1)}, 'cannot put back what was popped for a disconnected client')
     })
+    sender.session.name = PUT_BACK_NAME
     sender.older.receiptIn = this.engine.databases.of(database)
   }
 

@@ -211,7 +211,7 @@ export class NodeEnd implements UplinkOwner {
       if (bytes[from] === MINUS && this.#isRetried(request, lineText(bytes, from, to))) return
       this.#progress()
       this.#checkSettings(request)
-      if (!this.#pop.takes(request, bytes, from, to)) talk.answer(bytes, from, to)
+      if (!this.#pop.takes(request, this.uplink.link!, bytes, from, to)) talk.answer(bytes, from, to)
       return
     }
     if (role !== 'message' || talk.cursor.admits()) talk.client.write(bytes, from, to)

@@ -34,9 +34,8 @@ abstract class SimChannel implements Channel {
 
   setPaused(): void {}
 
-  halfClose(): void {
-    throw new Error('no simulated client disconnects while it is blocked')
-  }
+  /** The other end does not notice, as if it had answered just before. */
+  halfClose(): void {}
 
   close(): void {
     this.destroy()

@@ -8,7 +8,7 @@ import {selfOf} from '../../execution/topology/view.ts'
 import {newcomer, type Member} from '../../cluster/map/member.ts'
 import {helpReply} from '../shared/help.ts'
 import {text} from '../shared/spec-builders.ts'
-import {attach, replay, statusOf, strayNote, tunnel} from './proxy-commands.ts'
+import {attach, putBack, replay, statusOf, strayNote, tunnel} from './proxy-commands.ts'
 import {formatByOwner} from '../../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, POLLER_NAME} from '../../../constants.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
@@ -164,6 +164,14 @@ export const BATCH_COMMAND: CommandSpec = {
       summary: 'Sends a subscriber the messages that it has missed between two nodes.',
       args: [text('cursor'), text('age'), {...text('proof'), optional: true}],
       run: replay,
+    },
+    {
+      ...FOR_PROXY,
+      name: 'putback',
+      arity: 4,
+      summary: 'Pushes back the element that was last popped for a blocked client of kv proxy.',
+      args: [text('token'), text('checksum')],
+      run: putBack,
     },
     {
       ...SHARED,

@@ -1,10 +1,11 @@
 /** The handlers of the KVBATCH subcommands that only `kv proxy` calls (protocol/proxy-talk.ts). */
-import {LEVEL_NOTICES} from '../../../base/feature-level.ts'
+import {LEVEL_10, LEVEL_NOTICES} from '../../../base/feature-level.ts'
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS} from '../../../protocol/client-limits.ts'
 import {parseCursor, type Cursor} from '../../../protocol/message-ids.ts'
 import {MOVE, type Entry, type NodeStatus, type Replay} from '../../../protocol/proxy-talk.ts'
 import {userOf} from '../../execution/admission/guard.ts'
+import {onAllNodes, procedure} from '../../execution/cluster-wide/whole-cluster.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 
 const TOKEN = /^[\w-]{16,64}$/
@@ -81,6 +82,18 @@ function allowedCursor(c: Context): Cursor | null {
   const proven = proxied.provenCursor(c.session, c.latin1(4))
   for (const [origin, number] of proven ?? []) cursor.set(origin, Math.max(number, cursor.get(origin) ?? 0))
   return proven && cursor
+}
+
+export const PUT_BACK = procedure('put-back', ({engine}, [token, checksum]: readonly [string, number]) =>
+  engine.databases.forwarding?.putBackLast(token, checksum),
+)
+
+/** The connection that the element was popped for may have been to any node. */
+export function putBack(c: Context): void {
+  if (c.session.proxyToken === null || (c.engine.cluster?.map.level ?? 0) < LEVEL_10) return c.fail(ERR_ONLY_PROXY)
+  onAllNodes(c, PUT_BACK, [c.latin1(2), c.integer(3)], (out, results) =>
+    results.includes(true) ? out.ok() : out.error('ERR no node remembers that pop'),
+  )
 }
 
 /** After KVBATCH HELLO, the connection's batch receiver takes KVBATCH MESSAGE and ACTIVE before they get here. */

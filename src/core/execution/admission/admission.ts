@@ -37,7 +37,7 @@ import {
   queueCommand,
   usesAllBuckets,
 } from './transaction-queue.ts'
-import {ERR_IN_USE} from '../database/forwarding.ts'
+import {ERR_IN_USE, PUT_BACK_NAME} from '../database/forwarding.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import {ERR_RECEIPT_KEY} from '../../../base/receipt-key.ts'
 import {WAITS_FOR_CLUSTER} from '../../../constants.ts'
@@ -91,6 +91,7 @@ function findsRoom(c: Context, isQueued: boolean): boolean {
   const {command, session} = c
   const {eviction} = c.engine
   if (isQueued && isForwardedTransaction(c)) return true
+  if (session.name === PUT_BACK_NAME && session.user === c.engine.users.root) return true
   if ((command.bits & IS_DENY_OOM) !== 0 && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
   const isAdding =
     command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)

@@ -8,6 +8,8 @@ import type {EventLoop} from '../../../tunnel/event-loop.ts'
 
 /** An error that only passes between nodes. See jobs-transfer.ts. */
 export const ERR_IN_USE = 'TRYAGAIN The key is in use'
+/** The name of a node's session that pushes a popped element back. It may do so although memory is full. */
+export const PUT_BACK_NAME = 'kv-put-back'
 
 export interface Forwarding {
   readonly loop: EventLoop
@@ -35,6 +37,10 @@ export interface Forwarding {
    * if the request was blocked on a key.
    */
   handBack(session: Session, blocked: BlockedRequest | null): void
+  /** Notes the reply to a blocked request of a proxy's client, which must not change afterwards. */
+  served(blocked: BlockedRequest, reply: Buffer): void
+  /** Pushes back what was last popped for the proxy's connection with this token. False if this node has no such pop. */
+  putBackLast(token: string, checksum: number): boolean
   /** True if the session waits for a key on another node. */
   isBlocked(session: Session): boolean
   /**

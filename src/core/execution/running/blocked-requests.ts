@@ -47,7 +47,8 @@ export class BlockedRequests implements BlockingPort {
     return role === ROLE_SERVING || role === ROLE_HANDING
   }
 
-  retry({session, command, request, bucket}: BlockedRequest): Buffer {
+  retry(blocked: BlockedRequest): Buffer {
+    const {session, command, request, bucket} = blocked
     const context = this.#context
     const out = this.#out
     const {tracking} = this.#engine
@@ -75,7 +76,9 @@ export class BlockedRequests implements BlockingPort {
     // Track the keys again, because the write that woke the request has invalidated them.
     if (session.tracking?.didRemember && (command.bits & IS_READ_ONLY) !== 0)
       tracking.remember(session, command, request, bucket)
-    return Buffer.from(out.buf.subarray(0, out.pos))
+    const reply = Buffer.from(out.buf.subarray(0, out.pos))
+    if (session.proxyToken !== null && reply.length > 0) this.#engine.databases.forwarding?.served(blocked, reply)
+    return reply
   }
 
   readonly #run = (): void => {

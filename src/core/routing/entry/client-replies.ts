@@ -8,8 +8,10 @@ import {UNKNOWN_REPLY, findUnknownOutcome} from '../../execution/database/unknow
 import type {BatchSender} from '../sender/batch-sender.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {ClientConnection} from '../host.ts'
+import type {LastPops} from './last-pops.ts'
 
 export interface PutBackDispatch extends Dispatch {
+  readonly lastPops: LastPops
   /** Runs this write exactly once on the master of the database. */
   putBack(database: number, args: readonly (string | Buffer)[]): void
 }
@@ -17,6 +19,8 @@ export interface PutBackDispatch extends Dispatch {
 export class ClientReplies {
   /** The command that undoes the last blocking request. */
   putBack: PutBack | null = null
+  /** True if the last blocking request has found its keys empty, and really blocks. */
+  hasBlocked = false
   /** True if the unanswered requests were sent under CLIENT REPLY OFF or SKIP. */
   isMuted = false
   /** True if the connection is being closed because a write's outcome is unknown. */
@@ -24,6 +28,8 @@ export class ClientReplies {
   readonly #dispatch: PutBackDispatch
   readonly #connection: ClientConnection
   readonly #sender: BatchSender
+  /** Like `putBack`, if the request is a proxy's. The proxy then decides whether to undo it. */
+  #proxyPutBack: PutBack | null = null
   #isAbandoned = false
   /** True if the first unanswered request went to the old server of a migration. */
   #wasPassing = false
@@ -37,14 +43,23 @@ export class ClientReplies {
   /** Call this before the first of a series of requests is forwarded. */
   start(): void {
     const {session} = this.#connection
+    this.hasBlocked = false
+    this.#proxyPutBack = null
     this.#wasPassing = this.#dispatch.engine.roles.isPassing
     this.isMuted = session.isAnswerMuted
     session.isAnswerMuted = false
   }
 
+  /** Call this after `start`, for a blocking request. `putBack` is the command that undoes it. */
+  expectPop(putBack: PutBack | null): void {
+    this.putBack = this.#sender.passed === null ? putBack : null
+    this.#proxyPutBack = this.#connection.session.proxyToken === null ? null : putBack
+  }
+
   relay(bytes: Buffer, from: number, to: number): void {
     if (this.#hasLeftBlocked && this.#putsBack(this.putBack, [bytes.subarray(from, to)])) return
     if (this.isMuted) return
+    if (this.hasBlocked && from < to) this.#noteServed([bytes.subarray(from, to)])
     const end = this.#closesWhenUnknown ? findUnknownOutcome(bytes, from, to) : -1
     if (end >= 0) this.#connection.session.closesAfterReply = this.isClosing = this.isMuted = true
     this.#connection.relay(bytes, from, end < 0 ? to : end)
@@ -52,9 +67,18 @@ export class ClientReplies {
 
   relayPieces(pieces: readonly Buffer[]): void {
     if (this.#hasLeftBlocked && this.#putsBack(this.putBack, pieces)) return
+    if (this.hasBlocked) this.#noteServed(pieces)
     const bytes = pieces.reduce((sum, {length}) => sum + length, 0)
     if (bytes === UNKNOWN_REPLY.length) this.relay(Buffer.concat(pieces), 0, bytes)
     else if (!this.isMuted) this.#connection.relayPieces(pieces)
+  }
+
+  /** Only a request that has blocked counts, because a client could make up the reply in a receipt. */
+  #noteServed(reply: readonly Buffer[]): void {
+    const {lastPops, loop} = this.#dispatch
+    if (this.#proxyPutBack !== null)
+      lastPops.note(this.#connection.session, this.#proxyPutBack, Buffer.concat(reply), loop.now())
+    this.#proxyPutBack = null
   }
 
   /** Called when the client has disconnected. Elements that were popped for it are put back. */

@@ -63,8 +63,6 @@ export class Forwarder implements Router, Addressee {
   #passedPieces: PassedPieces | null = null
   readonly #order: MessageOrder
   readonly #replies: ClientReplies
-  /** True if the last blocking request has found its keys empty, and really blocks. */
-  #hasBlocked = false
   #isParked = false
   #sessionChanges: readonly QueuedCommand[] = []
   #whenDrained: (() => void) | null = null
@@ -106,7 +104,7 @@ export class Forwarder implements Router, Addressee {
     const {switchPause, getsNotices, loop} = this.#dispatch
     if (switchPause.has(this.#connection) || this.isPaused) return true
     if (!this.isBlocked) return false
-    return this.#hasBlocked || !getsNotices || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
+    return this.#replies.hasBlocked || !getsNotices || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
   }
 
   get outgoing(): Outgoing {
@@ -170,13 +168,13 @@ export class Forwarder implements Router, Addressee {
     const {lastCommand, databases} = this.#engine
     const {bits, fullName} = lastCommand
     const database = databases.of(session.database)
-    this.#start()
+    this.#replies.start()
     session.lastCommand = fullName
     sender.older.receiptIn = leavesReceiptKey(session, lastCommand, database) ? database : null
     if (session.inTransaction) return this.#takeTransaction(request, isExcepted)
     let kind: ExclusiveRequest['kind'] =
       (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
-    if (kind === 'blocking') this.#replies.putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
+    if (kind === 'blocking') this.#replies.expectPop(putBackOf(lastCommand, request))
     else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
     const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
     if (bucket >= 0 && sender.passed === null && !this.#replies.isMuted) {
@@ -239,12 +237,6 @@ export class Forwarder implements Router, Addressee {
     unanswered.addTransaction(sent.map(({request}) => request))
     if (queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0)) unanswered.markWrite()
     return this.#send(database, bucket, watchesElsewhere ? 'watched transaction' : 'transaction', isExcepted)
-  }
-
-  /** Resets the state before the first of a series of forwarded requests. */
-  #start(): void {
-    this.#hasBlocked = false
-    this.#replies.start()
   }
 
   /**
@@ -311,10 +303,10 @@ export class Forwarder implements Router, Addressee {
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
     this.#sender.older.receiptIn = this.#engine.databases.of(this.session.database)
-    this.#replies.putBack = putBackOf(blocked.command, blocked.request)
     this.#add(blocked.command, untagged(blocked))
-    this.#start()
-    this.#hasBlocked = true
+    this.#replies.start()
+    this.#replies.expectPop(putBackOf(blocked.command, blocked.request))
+    this.#replies.hasBlocked = true
     this.#send(this.session.database, NO_BUCKET, 'blocking', false, waitedMs)
     this.#connection.complete(() => undefined)
   }
@@ -396,7 +388,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   blocked(): void {
-    this.#hasBlocked = true
+    this.#replies.hasBlocked = true
     if (this.session.proxyToken !== null) this.#connection.relay(BLOCKED_NOTICE, 0, BLOCKED_NOTICE.length)
     this.#connection.progressed?.()
   }
