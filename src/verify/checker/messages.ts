@@ -2,12 +2,14 @@
  * Checks what subscribers receive. A publisher is one connection with one channel, and numbers its messages. A
  * subscription lasts from its confirmation until its connection ends.
  *
- * A message that is doubled, out of order or invented is always wrong. A missing one is only reported, because a fault
- * may explain it. `Place` is the caller's description of where a client is connected.
+ * A message that is doubled, out of order or invented is always wrong. So is one that a subscription has skipped, unless
+ * that then ends. A late one is only reported, because a fault may explain it. `Place` is the caller's description of where a client is connected.
  */
 
 /** An acknowledged message that has not arrived after this time counts as missed. */
 export const DELIVERY_MS = 2_000
+/** A subscription that has skipped a message must end within this time. */
+export const SKIPPED_MS = 10_000
 /** A subscription remembers this many messages, to tell a duplicate from a late one. Both are wrong. */
 const RECENT_MAX = 5_000
 
@@ -16,6 +18,8 @@ export interface Publisher<Place> {
   readonly channel: string
   readonly place: Place
   sent: number
+  /** The numbers of the messages that were not acknowledged, and so need not arrive. */
+  readonly abandoned: Set<number>
 }
 
 export interface Subscription<Place> {
@@ -42,9 +46,11 @@ export class MessageChecker<Place> {
   readonly #publishers: Publisher<Place>[] = []
   readonly #confirmed = new Set<Subscription<Place>>()
   readonly #underWay = new Map<string, Message<Place>>()
+  /** The first message that each subscription has skipped, and when `takeSkips` first saw that. */
+  readonly #skips = new Map<Subscription<Place>, {readonly text: string; seenMs?: number}>()
 
   addPublisher(channel: string, place: Place): Publisher<Place> {
-    const publisher = {id: this.#publishers.length, channel, place, sent: 0}
+    const publisher = {id: this.#publishers.length, channel, place, sent: 0, abandoned: new Set<number>()}
     this.#publishers.push(publisher)
     return publisher
   }
@@ -75,7 +81,8 @@ export class MessageChecker<Place> {
   }
 
   /** The publisher got an error or no reply, so the message may arrive once or never. */
-  abandon({text}: Message<Place>): void {
+  abandon({text, publisher}: Message<Place>): void {
+    publisher.abandoned.add(Number(text.split(':')[1]))
     this.#underWay.delete(text)
   }
 
@@ -93,7 +100,20 @@ export class MessageChecker<Place> {
     const last = highest.get(id) ?? 0
     if (number <= last) return `message ${text} arrived after ${id}:${last}`
     highest.set(id, number)
+    for (let skipped = last + 1; last > 0 && skipped < number; skipped++)
+      if (!publisher.abandoned.has(skipped)) this.#skips.getOrInsert(subscription, {text: `${id}:${skipped}`})
     return null
+  }
+
+  /** Returns the subscriptions that are still open long after they have skipped a message, each with that message. */
+  takeSkips(nowMs: number): [string, Subscription<Place>][] {
+    const skips: [string, Subscription<Place>][] = []
+    for (const [subscription, skip] of this.#skips) {
+      if (nowMs - (skip.seenMs ??= nowMs) < SKIPPED_MS) continue
+      this.#skips.delete(subscription)
+      if (this.#confirmed.has(subscription)) skips.push([skip.text, subscription])
+    }
+    return skips
   }
 
   /** Forgets the messages whose time is over, and returns those that an open subscription has missed. */

@@ -1,5 +1,5 @@
 import {expect, test} from 'vitest'
-import {DELIVERY_MS, MessageChecker} from '../../../src/verify/checker/messages.ts'
+import {DELIVERY_MS, SKIPPED_MS, MessageChecker} from '../../../src/verify/checker/messages.ts'
 
 test.each([
   ['0:1 1:1 0:2', []],
@@ -16,6 +16,20 @@ test.each([
   for (const publisher of [...publishers, ...publishers]) checker.send(publisher, 0)
   const subscription = checker.subscribe('a', null)
   expect(texts.split(' ').flatMap((text) => checker.receive(subscription, text) ?? [])).toEqual(problems)
+})
+
+test('a subscription that skips an acknowledged message must end', () => {
+  const checker = new MessageChecker<string>()
+  const [silent, closed, whole] = ['silent', 'closed', 'whole'].map((name) => checker.subscribe('a', name))
+  const publisher = checker.addPublisher('a', '')
+  checker.abandon([1, 2, 3, 4].map(() => checker.send(publisher, 0))[2]!)
+  for (const one of [silent!, closed!, whole!]) {
+    checker.confirm(one)
+    for (const text of one === whole ? ['0:1', '0:2', '0:4'] : ['0:1', '0:4']) checker.receive(one, text)
+  }
+  expect(checker.takeSkips(0)).toEqual([])
+  checker.unsubscribe(closed!)
+  expect(checker.takeSkips(SKIPPED_MS)).toEqual([['0:2', silent]])
 })
 
 test('an acknowledged message is owed to the subscribers that were there before it and have stayed', () => {

@@ -31,6 +31,7 @@ export interface Errand {
    * dead master for ever, and the master's death would excuse each attempt.
    */
   readonly referrer?: Address | undefined
+  readonly isSubscriber?: boolean | undefined
 }
 
 export class Dialler {
@@ -65,7 +66,8 @@ export class Dialler {
       if (!made) return
       this.#open.get(made)?.resolve()
       this.#open.delete(made)
-      if (error && !this.#asking.has(made)) this.#begin(address, {bucket: null}, [])('closed', error.message)
+      if (error && !this.#asking.has(made))
+        this.#begin(address, {bucket: null, isSubscriber: errand.isSubscriber}, [])('closed', error.message)
     }
     try {
       made = await Connection.connect(address, {connectTimeoutMs, replyTimeoutMs, resp: 2, ...access, ...own, onClose})
@@ -120,7 +122,7 @@ export class Dialler {
   /** Starts the clock for these requests, and returns the function that complains about them. */
   #begin(
     address: Address,
-    {bucket, referrer}: Errand,
+    {bucket, referrer, isSubscriber}: Errand,
     requests: readonly Request[],
   ): (kind: Complaint['kind'], text: string) => void {
     const beganMs = performance.now()
@@ -129,7 +131,16 @@ export class Dialler {
       const waitedMs = performance.now() - beganMs - blockedMs
       if (this.#isClosed || (kind === 'wait' && waitedMs <= CHAOS_WAIT_MS)) return
       const commands = requests.map(([name]) => name!)
-      this.#o.complain?.({kind, text, commands, addresses: [referrer ?? address], bucket, waitedMs, agoMs: blockedMs})
+      this.#o.complain?.({
+        kind,
+        text,
+        commands,
+        addresses: [referrer ?? address],
+        bucket,
+        waitedMs,
+        agoMs: blockedMs,
+        ...(isSubscriber && {isSubscriber}),
+      })
     }
   }
 }

@@ -65,6 +65,8 @@ export class Subscribers {
   /** Complains of the messages that are overdue. */
   advance(): void {
     const nowMs = this.#o.now()
+    for (const [text, {place}] of this.#checker.takeSkips(nowMs))
+      this.#found(`${place.command} through ${formatAddress(place.address)}: message ${text} never arrived`)
     for (const [{text, publisher, sentMs, acknowledgedMs}, {place}] of this.#checker.takeMissed(nowMs)) {
       this.#o.complain?.({
         ...{kind: 'gap', commands: [publisher.place.command], text: `${place.command} missed message ${text}`},
@@ -88,7 +90,7 @@ export class Subscribers {
   }
 
   check(): Check {
-    const what = 'subscribers get only published messages, in order and at most once'
+    const what = 'subscribers get only published messages, in order, once and without a silent gap'
     const {acknowledged, received} = this.#checker
     if (this.#wrong.count > 0) return {what, result: 'wrong', detail: this.#wrong.describe('wrong message')}
     const detail = `${formatCount(acknowledged)} published, ${formatCount(received)} delivered`
@@ -144,7 +146,7 @@ export class Subscribers {
         : null
       if (problem !== null) this.#found(`${command} through ${formatAddress(address)}: ${problem}`)
     }
-    const connection = await this.#dialler.connect(address, visit, {resp: 3, onPush})
+    const connection = await this.#dialler.connect(address, {...visit, isSubscriber: true}, {resp: 3, onPush})
     if (!connection) return ''
     const error = await this.#ask(connection, visit, [command, command === 'PSUBSCRIBE' ? `${channel}*` : channel])
     if (error !== undefined) return error

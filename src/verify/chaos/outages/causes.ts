@@ -50,10 +50,7 @@ const RULES = {
   'a throttled link': {find: (scene) => scene.moment.throttled.filter((name) => isOnRoute(name, scene))},
   "a fault of the client's node": {
     find: ({moment, route}) =>
-      nodesOf(route).filter(
-        (name) =>
-          moment.killed.includes(name) || (moment.running.includes(name) && majorityAround(moment, name).length === 0),
-      ),
+      nodesOf(route).filter((name) => moment.killed.includes(name) || isIsolated(moment, name)),
   },
   "the client's node is not running": {
     find: ({moment, route}) =>
@@ -64,10 +61,12 @@ const RULES = {
     find: ({moment, route}) => nodesOf(route).filter((name) => moment.stopping.includes(name)),
     afterMs: IN_TRANSIT_MS,
   },
-  // The tester cannot see which nodes a proxy uses.
+  // The tester cannot see which nodes a proxy uses. A node that has died delays no message that it has acknowledged.
   'a fault between publisher and subscriber': {
     find: ({moment, route: {port, entries}}) =>
-      port === 'proxy' ? silenced(moment) : entries.filter((name) => !areLinked(moment, entries[0]!, name)),
+      port === 'proxy'
+        ? silenced(moment)
+        : entries.filter((name) => !areLinked(moment, entries[0]!, name) || isIsolated(moment, name)),
   },
   'no copy has room on its disk': {
     find: ({moment, copies}) => {
@@ -133,6 +132,10 @@ function scenesOf(moments: readonly Moment[], route: Route): Scene[] {
 /** The living nodes and the links that the tester holds up. */
 function silenced({paused, busy, throttled, cut}: Moment): string[] {
   return [...paused, ...busy, ...throttled.map((name) => `${name}>`), ...cut.map(([from, to]) => `${from}>${to}`)]
+}
+
+function isIsolated(moment: Moment, name: string): boolean {
+  return moment.running.includes(name) && majorityAround(moment, name).length === 0
 }
 
 function nodesOf({port, entries}: Route): readonly string[] {

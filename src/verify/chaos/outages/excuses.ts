@@ -14,6 +14,8 @@ import type {Trouble} from './trouble.ts'
 
 /** A transaction through a proxy that has to connect first takes up to eight round trips. */
 const LINK_CROSSINGS_MAX = 16
+/** A node disconnects its subscribers within this time after the faults that may have cost them messages. */
+const DOUBT_MS = 5_000
 const NO_MASTER = /^(CLUSTERDOWN|ERR outcome unknown|LOADING|EXECABORT)/
 /** A refused transaction is judged by its reason, if the reply names one. */
 const DISCARDED = 'EXECABORT Transaction discarded because of: '
@@ -29,6 +31,7 @@ export type Excuse =
   | Cause
   | typeof STALL
   | 'a delayed link'
+  | 'two nodes have failed'
   | 'the request outlived two masters'
   | 'the request outlived a busy master'
   | 'a read outlived two nodes'
@@ -82,6 +85,8 @@ function judge(c: Case): Excuse | null {
   const text = c.trouble.text.replace(DISCARDED, '')
   if (kind === 'wait') return excuseWait(c)
   if (kind === 'gap') return excuseGap(c)
+  const doubt = kind === 'closed' && c.trouble.isSubscriber ? excuseSubscriber(c) : null
+  if (doubt !== null) return doubt
   const end = {beganMs: endedMs, endedMs}
   const unsynced: Cause[] = port === 'proxy' ? [] : ['a master cannot sync']
   if (text.startsWith('MISCONF')) return causeIn(c, end, ['no copy has room on its disk'])
@@ -105,10 +110,20 @@ function excuseWait(c: Case): Excuse | null {
 }
 
 function excuseGap(c: Case): Excuse | null {
-  const {beganMs, endedMs, port} = c.trouble
-  const lostNode = port === 'proxy' ? 'a failover' : "a fault of the client's node"
+  const {beganMs, endedMs} = c.trouble
   const flight = {beganMs, endedMs: endedMs + IN_TRANSIT_MS}
-  return causeIn(c, flight, [lostNode, 'a fault between publisher and subscriber', 'no copy with a majority'])
+  return causeIn(c, flight, ['a fault between publisher and subscriber', 'no copy with a majority'])
+}
+
+/** kv disconnects a subscriber that may have missed messages. One failure is no reason, unless it is of its own node. */
+function excuseSubscriber(c: Case): Excuse | null {
+  const {endedMs, port} = c.trouble
+  const recently = {beganMs: endedMs - DOUBT_MS, endedMs}
+  const hasTwoFaults = ({killed, paused, busy, throttled, cut}: Moment): boolean =>
+    new Set([...killed, ...paused, ...busy, ...throttled]).size + Number(cut.length > 0) >= 2
+  if (momentsIn(c.moments, recently).some(hasTwoFaults)) return 'two nodes have failed'
+  const own: Cause[] = port === 'proxy' ? [] : ['a fault between publisher and subscriber']
+  return causeIn(c, recently, ['no copy with a majority', ...own])
 }
 
 /** A node or a proxy gives up after 5 s without a master. An outage, with the failovers around it, must fill them. */

@@ -5,7 +5,7 @@ import type {Period, Route} from './moments.ts'
 export interface Complaint {
   /**
    * `wait`: a slow reply, or a timeout. `closed`: the connection ended, or could not be opened. `gap`: a subscriber
-   * missed a message; the times are those of its PUBLISH.
+   * has not got a message in time; the times are those of its PUBLISH.
    */
   readonly kind: 'error' | 'wait' | 'closed' | 'gap'
   /** The names of the commands in flight. */
@@ -15,10 +15,11 @@ export interface Complaint {
   /** Where the route's entries listen. */
   readonly addresses: readonly Address[]
   readonly bucket: number | null
+  readonly isSubscriber?: boolean
   readonly waitedMs: number
   /** The time since that wait ended. Default: 0. */
   readonly agoMs?: number
 }
 
 /** A complaint, in the names and times of the tester's record. */
-export interface Trouble extends Pick<Complaint, 'kind' | 'commands' | 'text'>, Route, Period {}
+export interface Trouble extends Pick<Complaint, 'kind' | 'commands' | 'text' | 'isSubscriber'>, Route, Period {}

@@ -22,6 +22,7 @@ const NO_DISK = error('MISCONF Errors writing to the AOF file')
 const OOM = error('OOM command not allowed', 5_000)
 const CLOSED: Seen = {kind: 'closed'}
 const GAP: Seen = {kind: 'gap', bucket: null}
+const DROPPED: Seen = {kind: 'closed', bucket: null, isSubscriber: true}
 const PUBLISH: Seen = {...unknown(1_000, 'PUBLISH'), bucket: null}
 const NO_COPY = cutOff('n1', 'n2')
 const TWO_MASTERS = [since(900, killed('n1')), since(400, {...killed('n1', 'n2'), copiesOf: () => ['n2', 'n3']})]
@@ -53,8 +54,7 @@ test.each<[Excuse, string, number, Port[], (ms: number) => Story]>([
   ['a failover', 'a wait for a leader with a full disk', 3_000, ALL, waitIn({full: ['n3']})],
   ['a failover', 'a refusal', 2_000, ['cluster'], into(REFUSED, killed('n1'))],
   ['a failover', 'a redirect to the dead master', 2_000, ['cluster'], into(CLOSED, killed('n1'))],
-  ['a failover', 'a missed message', 2_000, ['proxy'], into(GAP, killed('n1'))],
-  ['a failover', 'a message from before the kill', 500, ['proxy'], (ms) => [GAP, since(-ms, killed('n1'))]],
+  ['two nodes have failed', "a subscriber's close after it", 4_999, ALL, after(DROPPED, killed('n1', 'n2'))],
   [
     'no copy with a majority',
     'a wait after 100 ms of it',
@@ -91,7 +91,13 @@ test.each<[Excuse, string, number, Port[], (ms: number) => Story]>([
   ['a throttled link', 'a wait after it', 3_000, ALL, after(wait(2_000), {throttled: ['n2']})],
   ['a delayed link', 'a wait at 100 ms', 2_600, ALL, waitIn({delayMs: 100})],
   ["a fault of the client's node", 'an error after it', 2_000, DIRECT, after(REFUSED, cutOff('n5'))],
-  ["a fault of the client's node", 'a missed message after it', 2_000, DIRECT, after(GAP, {paused: ['n4']})],
+  [
+    'a fault between publisher and subscriber',
+    'a late message after a pause',
+    2_000,
+    ALL,
+    after(GAP, {paused: ['n4']}),
+  ],
   ["the client's node is not running", 'an error after it', 500, DIRECT, after(REFUSED, stopped('n5'))],
   ["the client's node stops", 'a close after it', 500, DIRECT, after(CLOSED, {stopping: ['n5']})],
   [
@@ -156,7 +162,9 @@ test.each<[string, Port[], Story]>([
   ['MISCONF while a replica has room', ALL, [NO_DISK, since(3_000, {full: ['n1']})]],
   ["an error while the client's node stops", DIRECT, [REFUSED, since(100, {stopping: ['n5']})]],
   ["a missed message while the publisher's node stops", DIRECT, [GAP, since(100, {stopping: ['n5']})]],
-  ['a missed message when a third node dies', DIRECT, [GAP, since(100, killed('n1'))]],
+  ['a missed message when a third node dies', ALL, [GAP, since(100, killed('n1'))]],
+  ["a missed message when the publisher's node dies", ALL, [GAP, since(100, killed('n5'))]],
+  ["a subscriber's close when another node dies", HIDING, [DROPPED, since(100, killed('n1'))]],
 ])('a violation: %s', (_, ports, story) => {
   for (const port of ports) expect(judge(port, story), port).toBeNull()
 })
