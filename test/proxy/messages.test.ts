@@ -78,14 +78,46 @@ for (const fault of ['restarts', 'leaves', 'is killed'] as const) {
       const texts: string[] = []
       for (let i = 0; i < publishers.length; i++) texts.push(...(await textsUntilEnd(subscriber)))
       const got = sent.map((_, i) => texts.filter((text) => text.startsWith(`${i}:`)))
-      // A master can die between replicating a write and sending its message.
-      const wanted = fault === 'is killed' ? sent.map((own, i) => own.filter((text) => got[i]!.includes(text))) : sent
-      expect(got).toEqual(wanted)
-      expect(sent.flat().length - got.flat().length).toBeLessThanOrEqual(publishers.length)
+      expect(got).toEqual(sent)
     }
     expect(await proxy.metric(`kv_proxy_${fault === 'is killed' ? 'node_losses' : 'moves'}_total`)).toBeGreaterThan(0)
   })
 }
+
+test('no acknowledged message is missing or doubled in 20 kills', {timeout: 600_000}, async () => {
+  const {cluster, proxy} = await started(3)
+  await proxy.client('CONFIG SET notify-keyspace-events Es')
+  const subscribers: RawConnection[] = []
+  for (let i = 0; i < 3; i++)
+    subscribers.push(await proxy.client('SUBSCRIBE news', 'SSUBSCRIBE news', 'PSUBSCRIBE __keyevent@*'))
+  const receiving = subscribers.map(textsUntilEnd)
+  const sent = WAYS.map((): string[] => [])
+  let isOver = false
+  const publishing = WAYS.map(async (way, i) => {
+    const publisher = await proxy.client(`SELECT ${i % 2}`)
+    const next = (): string => sent[i]![sent[i]!.push(`${i}:${sent[i]!.length}`) - 1]!
+    while (!isOver) await pipeline(publisher, ...[next(), next(), next()].flatMap(way))
+  })
+  const killing = async (): Promise<void> => {
+    for (let kill = 0; kill < 20; kill++) {
+      const [node, before] = [cluster.nodes[kill % 3]!, sent.map(({length}) => length)]
+      await node.kill()
+      await waitFor('messages flow', () => sent.every(({length}, i) => length > before[i]! + 30))
+      await node.start(cluster.ports)
+      await cluster.settled(2)
+    }
+  }
+  await Promise.all([
+    killing().finally(() => (isOver = true)),
+    ...publishing,
+    Promise.race([...receiving, ...publishing]),
+  ])
+  await proxy.client('PUBLISH news end')
+  for (const texts of await Promise.all(receiving))
+    expect(sent.map((_, i) => texts.filter((text) => text.startsWith(`${i}:`)))).toEqual(sent)
+  expect(await proxy.metric('kv_proxy_message_gaps_total')).toBe(0)
+  expect(await proxy.metric('kv_proxy_node_losses_total')).toBeGreaterThanOrEqual(20)
+})
 
 test('a client over a memory limit is closed, whether the node or the proxy notices', {tags: ['ci']}, async () => {
   const {proxy} = await started(1)

@@ -13,9 +13,10 @@ const notice = (text: string): string => `>1|+kv-${text}`
 const message = (text: string): string => `*3|$7|message|$1|c|$${text.length}|${text}`
 const numbered = (place: string, text: string): string => `${notice(`next ${place}`)}|${message(text)}`
 
-function subscriber(policy: Partial<Policy> = {}): Rig {
+/** Without a proof, the nodes are below feature level 10. */
+function subscriber(policy: Partial<Policy> = {}, hasProof = false): Rig {
   const rig = Rig.attached(policy)
-  rig.exchange('SUBSCRIBE c', `${notice('at 1:10,2:20')}|${SUBSCRIBED}`)
+  rig.exchange('SUBSCRIBE c', `${notice('at 1:10,2:20')}|${SUBSCRIBED}${hasProof ? `|${notice('proof p')}` : ''}`)
   return rig
 }
 
@@ -186,14 +187,42 @@ describe('subscribers', () => {
       rig.node.say(notice('at 1:15,2:25'), notice('goodbye'))
       expect(rig.node.got().at(-1)).toMatch(/^KVBATCH REPLAY 1:15,2:25 /)
       rig.node.say(HELLO, '+open', SUBSCRIBED, `+${replay}`)
-      expect([rig.read(), rig.isClosed, rig.counts.gaps]).toEqual(['', closes, 0])
+      expect([rig.read(), rig.isClosed, rig.counts.gaps]).toEqual(['', closes, Number(replay === 'unsure')])
     },
   )
 
   test.each(['close', 'resubscribe'] as const)('a gap between two nodes follows the policy %s', (onMessageGap) => {
     const rig = subscriber({onMessageGap})
     rig.node.say(notice('gap'))
-    expect([rig.isClosed, rig.counts.gaps]).toEqual(onMessageGap === 'close' ? [true, 0] : [false, 1])
+    expect([rig.isClosed, rig.counts.gaps]).toEqual([onMessageGap === 'close', 1])
+  })
+
+  test('below feature level 10, a subscriber whose node dies is closed', () => {
+    const rig = subscriber({onMessageGap: 'close'})
+    rig.node.die()
+    expect([rig.isClosed, rig.links.length]).toEqual([true, 1])
+  })
+
+  test.each([
+    [['complete'], false],
+    [['gap', 'gap', 'complete'], false],
+    [['gap', 'gap', 'gap'], true],
+  ])('after its node has died and the next ones answer %j, a subscriber is closed: %s', (replays, isClosed) => {
+    const rig = subscriber({onMessageGap: 'close'}, true)
+    rig.node.die()
+    for (const replay of replays) {
+      expect(rig.node.got().at(-1)).toMatch(/^KVBATCH REPLAY 1:10,2:20 \d+ p$/)
+      rig.node.say(HELLO, '+open', notice('at 1:99'), SUBSCRIBED, notice('proof new'), `+${replay}`)
+    }
+    expect([rig.isClosed, rig.counts.gaps]).toEqual([isClosed, Number(isClosed)])
+  })
+
+  test('a subscriber leaves a node that is cut off, although the proxy has not heard that it is down', () => {
+    const rig = subscriber({onMessageGap: 'close'}, true)
+    const {endpoint} = rig.node
+    endpoint.status = {...endpoint.status!, isCutOff: true}
+    rig.pass(10)
+    expect([rig.isClosed, rig.node.endpoint === endpoint]).toEqual([false, false])
   })
 })
 
