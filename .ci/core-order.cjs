@@ -35,7 +35,7 @@ const ORDERS = {
   'src/core/routing/': [
     'plain.ts stream-protocol.ts waking.ts',
     'host.ts',
-    'outgoing/ proxy-notes.ts tunnel-pool.ts',
+    'outgoing/ proxy-notes.ts read-from-now.ts tunnel-pool.ts',
     'older/',
     'master/ sender/',
     'spread/',

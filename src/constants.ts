@@ -200,6 +200,8 @@ export const CLOCK_DRIFT = 0.01
  * a sleep that is too short to be detected.
  */
 export const LEASE_MARGIN_MS = LEASE_MS_MAX * CLOCK_DRIFT
+/** A node that has had no lease for this long, more than the slowest failover, is cut off or has no majority. */
+export const OUT_OF_TOUCH_MS = 2_000
 /** A follower that hears nothing from the leader for between one and two times this long starts an election. */
 export const ELECTION_TIMEOUT_MS = 300
 /** A copy that owes an acknowledgement for longer is taken out of the in-sync sets of its masters. */

@@ -108,6 +108,9 @@ export type Replay = 'complete' | 'gap' | 'unsure'
 
 export type NoticeKind = 'blocked' | 'paused' | 'closed' | 'goodbye' | 'at' | 'proof' | 'next' | 'gap'
 
+/** The channel on which RESP2 clients get invalidations, because RESP2 has no pushes. A replay has none of them. */
+export const INVALIDATIONS_CHANNEL = '__redis__:invalidate'
+
 export const NOTICE_START = '>1\r\n+kv-'
 export const BLOCKED_NOTICE = noticeOf('blocked')
 export const PAUSED_NOTICE = noticeOf('paused')

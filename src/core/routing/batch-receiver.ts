@@ -18,7 +18,6 @@ import {BATCH_HEADER_BYTES, BatchHeader} from '../../protocol/batch-header.ts'
 import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBackReason} from '../../protocol/kvbatch.ts'
 import {BLOCKED_NOTICE} from '../../protocol/proxy-talk.ts'
 import {isOutside} from '../../record/receipt.ts'
-import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {ROLE_DOWN, ROLE_FOREIGN} from '../cluster/replication/roles.ts'
 import {userOf} from '../execution/admission/guard.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
@@ -39,14 +38,14 @@ import {transactionDatabase} from '../execution/admission/enter-database.ts'
 import {MANY_BUCKETS, NO_BUCKET} from '../execution/session/session.ts'
 import {spreadBucketOf} from '../execution/database/spread-buckets.ts'
 import {PassedPieces, bucketOfBatch} from './spread/passed-pieces.ts'
-import {untagged} from '../execution/command/tagging.ts'
 import {movedError} from '../execution/admission/redirects.ts'
 import {endTransaction} from '../execution/admission/transaction-queue.ts'
 import {Forwarder} from './entry/forwarder.ts'
 import {PassedAttempts} from './sender/passed-attempts.ts'
-import {writeRequest} from './stream-protocol.ts'
+import {readsFromNow, unblockAndRephrase} from './read-from-now.ts'
 import {isUnrepeatable} from './outgoing/unanswered.ts'
 import {ProxyNotes} from './proxy-notes.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Request} from '../../resp/request.ts'
 import type {Session} from '../execution/session/session.ts'
 import type {BlockedRequest} from '../execution/waiting/blocking.ts'
@@ -56,7 +55,6 @@ import type {ClientConnection, ForwardingEngine, Router, ReplyKeeper} from './ho
 const ERR_HEADER = 'ERR Protocol error: invalid header of KVBATCH RUN'
 /** Stands in for a database or bucket when the request cannot be part of a batch. */
 const NONE = -1
-const DOLLAR = 36
 
 export class BatchReceiver implements Router, BatchSource {
   /** Requests that have not begun must not run after a close, because the sender repeats them on another connection. */
@@ -274,24 +272,13 @@ export class BatchReceiver implements Router, BatchSource {
   }
 
   #waits(request: Request, out: ReplyWriter): number {
-    if (this.#rephrases(request)) return this.#handBack('unserved', out)
+    const rephrased = unblockAndRephrase(this.#engine, this.#session, request)
+    if (rephrased !== null) {
+      this.#attempt.end('unserved', 0, rephrased)
+      return this.#handBack('unserved', out)
+    }
     if (this.#session.proxyToken !== null && this.#engine.blocking.has(this.#session)) out.raw(BLOCKED_NOTICE)
     return WAITING
-  }
-
-  /**
-   * If the request is a blocked XREAD with `$`, unblocks it and prepares its hand-back with concrete ids. Returns true
-   * in that case.
-   */
-  #rephrases(request: Request): boolean {
-    const {blocking} = this.#engine
-    const blocked = blocking.of(this.#session)
-    if (!blocked || !readsFromNow(blocked.command, request)) return false
-    const out = new ReplyWriter()
-    writeRequest(out, untagged(blocked))
-    blocking.forget(this.#session)
-    this.#attempt.end('unserved', 0, out.take())
-    return true
   }
 
   /**
@@ -419,12 +406,4 @@ export class BatchReceiver implements Router, BatchSource {
 
 function hasEffect(command: Command): boolean {
   return mayWrite(command) || (command.bits & (MAY_REPLICATE | IS_ADMIN)) !== 0
-}
-
-function readsFromNow(command: Command, request: Request): boolean {
-  if (command.fullName !== 'xread') return false
-  const {argc, buf, off, len} = request
-  for (let i = Math.max(1, command.lastKeyOf(request) + 1); i < argc; i++)
-    if (len[i] === 1 && buf[off[i]!] === DOLLAR) return true
-  return false
 }

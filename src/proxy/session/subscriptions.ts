@@ -8,6 +8,7 @@
  * the job that one of them has popped.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
+import {INVALIDATIONS_CHANNEL} from '../../protocol/proxy-talk.ts'
 import type {QueuedRequest} from './request-queue.ts'
 
 const STAR = 42
@@ -17,7 +18,6 @@ const PUSH = 62
 const ZERO = 48
 /** The first word of a push is within this many bytes of its start. */
 const HEAD_BYTES = 32
-const INVALIDATIONS = '__redis__:invalidate'
 const FIRST_WORD = /^[*>]\d+\r\n(?:\$\d+\r\n|\+)([a-z-]+)\r\n/
 
 export type FrameRole = 'reply' | 'message' | 'confirmation'
@@ -48,7 +48,7 @@ export class Subscriptions {
    * invalidations (no node replays those), or has only some of a request's confirmations.
    */
   get canResume(): boolean {
-    return !this.isMonitor && !this.#names.get('subscribe')?.has(INVALIDATIONS) && this.#confirmed === 0
+    return !this.isMonitor && !this.#names.get('subscribe')?.has(INVALIDATIONS_CHANNEL) && this.#confirmed === 0
   }
 
   /** Returns the requests that restore the subscriptions on a new connection. Each gets one confirmation. */

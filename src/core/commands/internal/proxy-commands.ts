@@ -1,6 +1,6 @@
 /** The handlers of the KVBATCH subcommands that only `kv proxy` calls (protocol/proxy-talk.ts). */
 import {LEVEL_10, LEVEL_NOTICES} from '../../../base/feature-level.ts'
-import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {DATABASE_PATIENCE_MS, OUT_OF_TOUCH_MS} from '../../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS} from '../../../protocol/client-limits.ts'
 import {parseCursor, type Cursor} from '../../../protocol/message-ids.ts'
 import {MOVE, type Entry, type NodeStatus, type Replay} from '../../../protocol/proxy-talk.ts'
@@ -9,8 +9,6 @@ import {onAllNodes, procedure} from '../../execution/cluster-wide/whole-cluster.
 import type {CommandPort, Context} from '../../execution/context.ts'
 
 const TOKEN = /^[\w-]{16,64}$/
-/** A node that has had no lease for longer than the slowest failover is cut off, or its cluster has no majority. */
-const CUT_OFF_MS = 2_000
 const ERR_ONLY_PROXY = 'ERR only kv proxy sends this subcommand of KVBATCH, on a standalone port'
 
 export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
@@ -18,7 +16,7 @@ export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
     patienceMs: cluster?.stalls.patienceMs(cluster.now) ?? DATABASE_PATIENCE_MS,
     hasNotices: databases.forwarding?.getsNotices ?? false,
     missesMaster: databases.forwarding?.missesMaster ?? false,
-    isCutOff: cluster !== null && !cluster.isGone && cluster.now > cluster.gate.leaseUntil + CUT_OFF_MS,
+    isCutOff: cluster !== null && !cluster.isGone && cluster.now > cluster.gate.leaseUntil + OUT_OF_TOUCH_MS,
     limits: host.clientLimits ?? DEFAULT_CLIENT_LIMITS,
     laneDatabase: databases.forwarding?.laneDatabase ?? null,
   }

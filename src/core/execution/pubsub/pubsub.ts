@@ -13,7 +13,7 @@
 import {crc32} from 'node:zlib'
 import {matchesGlob} from '../../../base/glob.ts'
 import {RecentIds, messageId, type Cursor, type Place} from '../../../protocol/message-ids.ts'
-import {noticeOf} from '../../../protocol/proxy-talk.ts'
+import {INVALIDATIONS_CHANNEL, noticeOf} from '../../../protocol/proxy-talk.ts'
 import {TO_ALL, TO_CLUSTER_PORT, TO_CLUSTER_SHARD, TO_STANDALONE, TO_STANDALONE_SHARD} from './message.ts'
 import {CHANNEL, PATTERN, SHARD, SUBSCRIBE_COMMANDS} from '../session/subscriptions.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
@@ -27,7 +27,6 @@ import type {Host} from '../host.ts'
 import type {Session} from '../session/session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
-const INVALIDATIONS_CHANNEL = '__redis__:invalidate'
 const UNSUBSCRIBED = ['unsubscribe', 'punsubscribe', 'sunsubscribe'] as const
 
 /** Passes messages on to other nodes. */

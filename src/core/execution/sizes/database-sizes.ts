@@ -11,7 +11,7 @@
  */
 import {LEVEL_10, levelOf} from '../../../base/feature-level.ts'
 import {SPREAD_TAG, isLive} from '../../../base/spread.ts'
-import {BUCKET_COUNT} from '../../../constants.ts'
+import {BUCKET_COUNT, OUT_OF_TOUCH_MS} from '../../../constants.ts'
 import {ROLE_DOWN} from '../../cluster/replication/roles.ts'
 import {takeCensus} from './census.ts'
 import {ROUND_PATIENCE_MS, Rounds} from './rounds.ts'
@@ -32,8 +32,6 @@ import type {Field} from '../stats/info-field.ts'
 const ALL_MASTERS = -1
 /** A process of this feature level answers `REPORT_SIZES`. */
 const LEVEL_REPORTS = 9
-/** A node that has had no lease for longer than the slowest failover stops waiting for other nodes. */
-const CUT_OFF_MS = 2_000
 /** Sizes that another node has collected replace this node's own once those are this old. */
 const FRESH_MS = 1_000
 
@@ -133,7 +131,7 @@ export class DatabaseSizes {
   get #isCutOff(): boolean {
     const {now, gate, isAdmitted, isGone} = this.#engine.cluster!
     // A node that was just admitted has not had a lease yet.
-    return !isAdmitted || isGone || (Number.isFinite(gate.leaseUntil) && now > gate.leaseUntil + CUT_OFF_MS)
+    return !isAdmitted || isGone || (Number.isFinite(gate.leaseUntil) && now > gate.leaseUntil + OUT_OF_TOUCH_MS)
   }
 
   /** Ends the round, or begins its next step. */

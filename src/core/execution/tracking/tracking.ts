@@ -16,6 +16,7 @@ import {TRACKED_KEYS_MAX} from '../../../constants.ts'
 import {keyBucket} from '../../../base/crc16.ts'
 import {NO_TAG} from '../../../base/database-tag.ts'
 import {hiddenBytes, ownerOf} from '../../../base/spread.ts'
+import {INVALIDATIONS_CHANNEL} from '../../../protocol/proxy-talk.ts'
 import {RemoteTarget, REPORT_CLOSED} from './remote-target.ts'
 import {TrackedKeys} from './tracked-keys.ts'
 import {TrackingState} from '../session/tracking-state.ts'
@@ -31,8 +32,7 @@ import type {Command} from '../command/command.ts'
 import type {TrackingOptions} from '../session/tracking-state.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** The channel on which RESP2 clients get invalidations, because RESP2 has no pushes. */
-const CHANNEL = Buffer.from('__redis__:invalidate')
+const CHANNEL = Buffer.from(INVALIDATIONS_CHANNEL)
 /** The most keys that one step invalidates when the tracking table is too large. */
 const ROOM_STEP = 2000
 

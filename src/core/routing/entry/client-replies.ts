@@ -2,6 +2,7 @@
  * Passes the replies of forwarded requests to the client. There are three exceptions: CLIENT REPLY drops them, an
  * unknown outcome may close the connection, and elements that were popped for a client that has left go back.
  */
+import {BLOCKED_NOTICE, PAUSED_NOTICE} from '../../../protocol/proxy-talk.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
 import {UNKNOWN_REPLY, findUnknownOutcome} from '../../execution/database/unknown-outcome.ts'
@@ -54,6 +55,24 @@ export class ClientReplies {
   expectPop(putBack: PutBack | null): void {
     this.putBack = this.#sender.passed === null ? putBack : null
     this.#proxyPutBack = this.#connection.session.proxyToken === null ? null : putBack
+  }
+
+  /** True if the client is a proxy that is told when CLIENT PAUSE holds its request. */
+  get reportsPauses(): boolean {
+    return this.#connection.session.proxyToken !== null && this.#dispatch.reportsPauses
+  }
+
+  /** Called when CLIENT PAUSE holds a forwarded request at its master. */
+  paused(): void {
+    if (this.reportsPauses) this.#connection.relay(PAUSED_NOTICE, 0, PAUSED_NOTICE.length)
+    this.#connection.progressed?.()
+  }
+
+  /** Called when the forwarded request has found its keys empty. */
+  blocked(): void {
+    this.hasBlocked = true
+    if (this.#connection.session.proxyToken !== null) this.#connection.relay(BLOCKED_NOTICE, 0, BLOCKED_NOTICE.length)
+    this.#connection.progressed?.()
   }
 
   relay(bytes: Buffer, from: number, to: number): void {

@@ -7,25 +7,24 @@
  */
 import {PRESUMED_BLOCKED_MS} from '../../../constants.ts'
 import {isSurelyPermitted} from '../../execution/admission/guard.ts'
-import {IS_BLOCKING, MAY_REPLICATE, USES_DATABASE, mayWrite, type Command} from '../../execution/command/command.ts'
+import {IS_BLOCKING, USES_DATABASE, mayWrite, type Command} from '../../execution/command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../execution/context.ts'
 import {isElsewhere} from '../../execution/database/reach.ts'
-import {transactionDatabase} from '../../execution/admission/enter-database.ts'
 import {untagged} from '../../execution/command/tagging.ts'
 import {mayHavePublished, messageCount} from '../waking.ts'
 import {MANY_BUCKETS, NO_BUCKET, REPLY_OFF, REPLY_ON} from '../../execution/session/session.ts'
 import {requestRefusal, spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
 import {notePassed} from '../spread/foretell.ts'
-import {endTransaction} from '../../execution/admission/transaction-queue.ts'
+import {databaseOfTransaction, takeTransaction} from './take-transaction.ts'
 import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
-import {BLOCKED_NOTICE, PAUSED_NOTICE} from '../../../protocol/proxy-talk.ts'
+import {PAUSED_NOTICE} from '../../../protocol/proxy-talk.ts'
 import {MessageOrder, type OrderDispatch} from './message-order.ts'
 import {leavesReceiptKey} from '../older/older-attempts.ts'
 import {putBackOf} from './put-back.ts'
 import {SessionStreams} from '../outgoing/session-streams.ts'
 import {Listening} from '../spread/listening.ts'
-import {withNewScript, withNewScripts} from '../spread/new-scripts.ts'
+import {withNewScript} from '../spread/new-scripts.ts'
 import {reroute} from '../spread/reroute.ts'
 import {Scatter} from '../spread/scatter.ts'
 import {IS_EXCLUSIVE, type ExclusiveRequest, type Outgoing} from '../outgoing/attempts.ts'
@@ -144,7 +143,7 @@ export class Forwarder implements Router, Addressee {
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
     if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
-    if (verdict === PARKED && session.isPaused && this.#reportsPauses) out.raw(PAUSED_NOTICE)
+    if (verdict === PARKED && session.isPaused && this.#replies.reportsPauses) out.raw(PAUSED_NOTICE)
     if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING)) this.#order.published()
     if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
     // A command with keys does not change its session.
@@ -218,25 +217,18 @@ export class Forwarder implements Router, Addressee {
 
   #takeTransaction(exec: Request, isExcepted: boolean): number {
     const {session} = this
-    const {queue, watchesElsewhere, tracking} = session
-    const {databases, effects} = this.#engine
-    const {unanswered} = this.#sender
-    const used = transactionDatabase(session, databases.count)
-    const database = used < 0 ? session.database : used
+    const kind = session.watchesElsewhere ? 'watched transaction' : 'transaction'
+    const database = databaseOfTransaction(this.#engine, session)
     const bucket = this.#isSpread(database) ? transactionBucketOf(session) : NO_BUCKET
-    if (this.#engine.roles.isPassing) notePassed(this.#engine, database, session, this.#engine.lastCommand, exec)
-    this.#sessionChanges = sessionChangesIn(queue)
-    endTransaction({session, effects})
-    this.#engine.uncountLast()
-    if (tracking !== null) tracking.isExcepted = false
-    const sent = withNewScripts(this.#engine, session, database, queue)
+    this.#sessionChanges = sessionChangesIn(session.queue)
+    const {commands, hasEffect} = takeTransaction(this.#engine, session, database, exec)
     if (bucket === MANY_BUCKETS) {
-      this.beginScatter(database, isExcepted).addTransaction(sent)
+      this.beginScatter(database, isExcepted).addTransaction(commands)
       return DONE
     }
-    unanswered.addTransaction(sent.map(({request}) => request))
-    if (queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0)) unanswered.markWrite()
-    return this.#send(database, bucket, watchesElsewhere ? 'watched transaction' : 'transaction', isExcepted)
+    this.#sender.unanswered.addTransaction(commands.map(({request}) => request))
+    if (hasEffect) this.#sender.unanswered.markWrite()
+    return this.#send(database, bucket, kind, isExcepted)
   }
 
   /**
@@ -341,14 +333,9 @@ export class Forwarder implements Router, Addressee {
     this.#dispatch.loop.afterInput(() => this.#goOn())
   }
 
-  get #reportsPauses(): boolean {
-    return this.session.proxyToken !== null && this.#dispatch.reportsPauses
-  }
-
   paused(): void {
-    if (this.#whenDrained !== null) return this.drain(this.#whenDrained)
-    if (this.#reportsPauses) this.#connection.relay(PAUSED_NOTICE, 0, PAUSED_NOTICE.length)
-    this.#connection.progressed?.()
+    if (this.#whenDrained !== null) this.drain(this.#whenDrained)
+    else this.#replies.paused()
   }
 
   #recall(then: () => void): void {
@@ -388,9 +375,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   blocked(): void {
-    this.#replies.hasBlocked = true
-    if (this.session.proxyToken !== null) this.#connection.relay(BLOCKED_NOTICE, 0, BLOCKED_NOTICE.length)
-    this.#connection.progressed?.()
+    this.#replies.blocked()
   }
 
   answered(): void {
