@@ -234,6 +234,30 @@ describe('on a node', () => {
     })
   })
 
+  test.each(['all nodes', 'the leader'])(
+    'a user who is deleted while cut off from %s gets no later message',
+    (whom) => {
+      play(function* (stage) {
+        const [away, other] = NODES.filter((i) => i !== stage.leader) as [number, number]
+        const admin = connect(stage, other)
+        yield* call(stage, admin, ...'ACL SETUSER u on nopass &* +subscribe'.split(' '))
+        const subscriber = connect(stage, away, 'AUTH u any', 'SUBSCRIBE news')
+        if (whom === 'all nodes') stage.lose(away, 'cut')
+        else cutBetween(stage, away, stage.leader)
+        yield stage.wait(AWAY_MS)
+        yield* call(stage, admin, 'PUBLISH', 'news', 'before')
+        yield stage.wait(500)
+        const texts = textsOf(subscriber)
+        expect(texts).toEqual(whom === 'all nodes' ? [] : ['before'])
+        yield* call(stage, admin, 'ACL', 'DELUSER', 'u')
+        yield* call(stage, admin, 'PUBLISH', 'news', 'after')
+        yield stage.wait(500)
+        yield* heal(stage)
+        expect([subscriber.isDestroyed, textsOf(subscriber)]).toEqual([true, texts])
+      })
+    },
+  )
+
   test('a subscriber is disconnected if the two nodes that had a message have died', () => {
     play(function* (stage) {
       const subscriber = connect(stage, 0, 'SUBSCRIBE news')

@@ -41,7 +41,7 @@
  *   APPLIED             index f64; loose. The sender has applied the Raft log up to this index
  *   EVICT, EVICTED      a full node asks a master to evict, and the answer: core/cluster/reclaim/eviction-messages.ts
  *   PUBLISH, NUMBERED   published messages, loose: core/execution/pubsub/relay.ts
- *   HOLDINGS, FETCH, FETCHED   the messages that a node has, a request for missed ones, and the answer; loose:
+ *   HOLDINGS, FETCH, RELAYED   the messages that a node has, a request for missed ones, and messages; loose:
  *                       core/execution/pubsub/holdings.ts
  *   SUBSCRIBERS         the subscriber count of each channel, loose: core/execution/pubsub/roster.ts
  *   FSYNC, FSYNCED      a request to sync the log, and the answer, loose: core/cluster/replication/disk-syncs.ts
@@ -100,11 +100,11 @@ export const LEVEL_MEMORY = 8
 /** Since feature level 10. */
 export const MESSAGE_HOLDINGS = 60
 export const MESSAGE_FETCH = 61
-export const MESSAGE_FETCHED = 62
+export const MESSAGE_RELAYED = 62
 
 /** True for the types that carry published messages. */
 export function carriesPublished(type: number | undefined): boolean {
-  return type === MESSAGE_NUMBERED || type === MESSAGE_PUBLISH || type === MESSAGE_FETCHED
+  return type === MESSAGE_NUMBERED || type === MESSAGE_PUBLISH || type === MESSAGE_RELAYED
 }
 
 /** The refusing node knows a newer epoch of the bucket. */

@@ -2,8 +2,9 @@
  * The packets with which nodes compare their histories of messages, and fill in what one lacks. Little-endian:
  *
  *   HOLDINGS   flags u8, then lines of: origin u32, lacking f64, last f64, ageMs u32
- *   FETCH      origin u32, after f64. The answer is FETCHED, if the receiver has the next message, and HOLDINGS
- *   FETCHED    origin u32, then the body of a NUMBERED packet of that origin (relay.ts)
+ *   FETCH      origin u32, after f64. The answer is RELAYED, if the receiver has the next message, and HOLDINGS
+ *   RELAYED    origin u32, the version of the sender's catalog f64, then the body of a NUMBERED packet of that origin
+ *              (relay.ts). From feature level 10 on, an origin sends its own messages in this form too
  */
 import type {Place} from '../../../protocol/message-ids.ts'
 
@@ -12,7 +13,9 @@ export const WHOLE = 1
 /** The sender wants a whole report in return. */
 export const ASKS = 2
 
-export const ORIGIN_BYTES = 4
+const ORIGIN_BYTES = 4
+export const RELAYED_BYTES = 12
+export const NUMBER_BYTES = 8
 const LINE_BYTES = 24
 const FETCH_BYTES = 12
 const AGE_MS_MAX = 0xffff_ffff
@@ -47,6 +50,24 @@ export function decodeHoldings(body: Buffer): {readonly flags: number; readonly 
       holdings.push({origin: body.readUInt32LE(at), lacking, last, ageMs: body.readUInt32LE(at + 20)})
   }
   return {flags: body[0] ?? 0, holdings}
+}
+
+/** `first` is the number of the first of the frames' messages. */
+export function encodeRelayed(
+  origin: number,
+  catalogVersion: number,
+  first: number,
+  frames: readonly Buffer[],
+): Buffer {
+  const body = Buffer.concat([Buffer.allocUnsafe(RELAYED_BYTES + NUMBER_BYTES), ...frames])
+  body.writeDoubleLE(first, body.writeDoubleLE(catalogVersion, body.writeUInt32LE(origin)))
+  return body
+}
+
+export function decodeRelayed(body: Buffer): {origin: number; catalogVersion: number; numbered: Buffer} | null {
+  if (body.length < RELAYED_BYTES) return null
+  const numbered = body.subarray(RELAYED_BYTES)
+  return {origin: body.readUInt32LE(), catalogVersion: body.readDoubleLE(ORIGIN_BYTES), numbered}
 }
 
 export function encodeFetch({origin, number}: Place): Buffer {

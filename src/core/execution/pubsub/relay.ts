@@ -5,6 +5,7 @@
  * that level its subscribers have a gap.
  *
  *   NUMBERED   the number of the first message f64, then frames (message.ts). An empty one is sent every second
+ *   RELAYED    the same with a head (holdings.ts), for the messages themselves from feature level 10 on
  *   PUBLISH    frames in the older format, for nodes before 0.9
  *
  * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing, unless they have a
@@ -18,16 +19,16 @@ import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
 import {incarnationTag, type Link} from '../../cluster/peer/link.ts'
 import {
   MESSAGE_FETCH,
-  MESSAGE_FETCHED,
+  MESSAGE_RELAYED,
   MESSAGE_HOLDINGS,
   MESSAGE_NUMBERED,
   MESSAGE_PUBLISH,
 } from '../../cluster/peer/message.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import {HISTORY_BYTES_MAX, HISTORY_MS, History} from './history.ts'
-import {ORIGIN_BYTES} from './holdings.ts'
+import {NUMBER_BYTES, RELAYED_BYTES, decodeRelayed, encodeRelayed} from './holdings.ts'
 import {TO_ALL, TO_STANDALONE, decodeFrames, encodeFrame, type Message} from './message.ts'
-import {NUMBER_BYTES, Repair, originsIn, type Repaired} from './repair.ts'
+import {Repair, originsIn, type Repaired} from './repair.ts'
 import {Roster, hasSubscribers} from './roster.ts'
 import type {Cursor, Place} from '../../../protocol/message-ids.ts'
 import type {RelayContext} from '../../cluster/engine-port.ts'
@@ -202,19 +203,21 @@ export class PeerRelay implements Relay, Repaired {
     for (const id of peers) {
       const link = this.#c.links.connectedTo(id)
       if (!link || this.#c.host.queuedBytes(id) > RELAY_QUEUE_BYTES_MAX) this.dropped++
-      else if (takesNumbers(link)) link.sendLoose(MESSAGE_NUMBERED, body)
-      else link.sendLoose(MESSAGE_PUBLISH, olderPacket(body))
+      else if (this.#repairs && levelOf(link.incarnation) >= LEVEL_10) link.sendLoose(MESSAGE_RELAYED, body)
+      else if (takesNumbers(link)) link.sendLoose(MESSAGE_NUMBERED, body.subarray(RELAYED_BYTES))
+      else link.sendLoose(MESSAGE_PUBLISH, olderPacket(body.subarray(RELAYED_BYTES)))
     }
   }
 
+  /** Moves the gathered messages into the history, and returns them as a RELAYED packet. */
   #takePacket(): Buffer {
     const count = this.#gathered.length
     const first = this.#lastNumber - count + 1
-    const body = Buffer.concat([Buffer.allocUnsafe(NUMBER_BYTES), ...this.#gathered])
-    body.writeDoubleLE(first)
+    const body = encodeRelayed(this.origin, this.#c.map().catalog.version, first, this.#gathered)
+    const frames = body.subarray(RELAYED_BYTES + NUMBER_BYTES)
     this.#gathered = []
     this.#bytes = 0
-    this.history.add({origin: this.origin, first, count, frames: body.subarray(NUMBER_BYTES)}, this.#c.now())
+    this.history.add({origin: this.origin, first, count, frames}, this.#c.now())
     return body
   }
 
@@ -241,7 +244,7 @@ export class PeerRelay implements Relay, Repaired {
     this.#greeted.add(link)
     if (!takesNumbers(link)) return
     this.sendMessages()
-    link.sendLoose(MESSAGE_NUMBERED, this.#takePacket())
+    link.sendLoose(MESSAGE_NUMBERED, this.#takePacket().subarray(RELAYED_BYTES))
   }
 
   /** The ids of the other nodes that serve clients. Empty before this node has joined. */
@@ -260,10 +263,25 @@ export class PeerRelay implements Relay, Repaired {
     if (type === MESSAGE_PUBLISH) for (const one of decodeFrames(body, 'older')) this.#pubsub.deliver(one, null)
     else if (type === MESSAGE_HOLDINGS) this.#repair.takeReport(link, body)
     else if (type === MESSAGE_FETCH) this.#repair.answerFetch(link, body)
-    else if (type === MESSAGE_FETCHED) {
-      if (body.length >= ORIGIN_BYTES) this.#receiveNumbered(body.readUInt32LE(), body.subarray(ORIGIN_BYTES))
-    } else if (this.#receiveNumbered(incarnationTag(link.incarnation), body) && this.#repairs)
-      this.#repair.delivered(link)
+    else if (type === MESSAGE_RELAYED) this.#receiveRelayed(link, body)
+    else this.#receiveNumbered(incarnationTag(link.incarnation), body)
+  }
+
+  #receiveRelayed(link: Link, body: Buffer): void {
+    const packet = decodeRelayed(body)
+    if (packet === null || this.#mayHaveOldUsers(packet.catalogVersion)) return
+    const isDelivered = this.#receiveNumbered(packet.origin, packet.numbered)
+    if (isDelivered && packet.origin === incarnationTag(link.incarnation)) this.#repair.delivered(link)
+  }
+
+  /**
+   * True if a change of users may have been acknowledged without this node. Its subscribers may have lost their
+   * permission then, so it leaves newer messages until it has caught up. A node that stops gets no more leases.
+   */
+  #mayHaveOldUsers(catalogVersion: number): boolean {
+    const map = this.#c.map()
+    if (catalogVersion <= map.catalog.version) return false
+    return this.#c.standing() === 'unleased' && map.member(this.#c.self.id)?.stop === undefined
   }
 
   /** Returns true if it has delivered messages. */

@@ -11,11 +11,11 @@
 import {LEVEL_10, levelOf} from '../../../base/feature-level.ts'
 import {RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
 import {incarnationTag, type Link} from '../../cluster/peer/link.ts'
-import {MESSAGE_FETCHED, MESSAGE_HOLDINGS} from '../../cluster/peer/message.ts'
+import {MESSAGE_RELAYED, MESSAGE_HOLDINGS} from '../../cluster/peer/message.ts'
 import {CatchUp} from './catch-up.ts'
 import {Confirmations} from './confirmations.ts'
-import {REPORTED_MS, type History, type Packet} from './history.ts'
-import {ASKS, ORIGIN_BYTES, WHOLE, decodeFetch, decodeHoldings, encodeHoldings} from './holdings.ts'
+import {REPORTED_MS, type History} from './history.ts'
+import {ASKS, WHOLE, decodeFetch, decodeHoldings, encodeHoldings, encodeRelayed} from './holdings.ts'
 import {hasSubscribers} from './roster.ts'
 import {Witnesses} from './witnesses.ts'
 import type {RelayContext} from '../../cluster/engine-port.ts'
@@ -27,7 +27,6 @@ const SELDOM_MS = 1_000
 /** For this long after its admission, a node may still hear of an origin that has published before it started. */
 const NEW_MS = 3_000
 const FETCH_BYTES_MAX = 1024 * 1024
-export const NUMBER_BYTES = 8
 
 /** The relay, as the repair sees it. */
 export interface Repaired {
@@ -110,7 +109,9 @@ export class Repair {
     if (this.#c.host.queuedBytes(link.peerId) > RELAY_QUEUE_BYTES_MAX / 2) return
     this.#relay.settle()
     const packets = this.#relay.history.packetsAfter(place, FETCH_BYTES_MAX)
-    if (packets.length > 0) link.sendLoose(MESSAGE_FETCHED, encodeFetched(packets))
+    const frames = packets.map((packet) => packet.frames)
+    const {version} = this.#c.map().catalog
+    if (packets[0]) link.sendLoose(MESSAGE_RELAYED, encodeRelayed(place.origin, version, packets[0].first, frames))
     this.#report(link, WHOLE)
   }
 
@@ -167,11 +168,4 @@ export class Repair {
 /** The origins that are members, also if they are down. */
 export function originsIn({members}: ClusterMap): Set<number> {
   return new Set(members.flatMap((member) => (member ? incarnationTag(member.incarnation) : [])))
-}
-
-function encodeFetched(packets: readonly Packet[]): Buffer {
-  const {origin, first} = packets[0]!
-  const head = Buffer.allocUnsafe(ORIGIN_BYTES + NUMBER_BYTES)
-  head.writeDoubleLE(first, head.writeUInt32LE(origin))
-  return Buffer.concat([head, ...packets.map(({frames}) => frames)])
 }

@@ -6,7 +6,7 @@ import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {Links} from '../../../../src/core/cluster/peer/links.ts'
 import {
   MESSAGE_FETCH,
-  MESSAGE_FETCHED,
+  MESSAGE_RELAYED,
   MESSAGE_HOLDINGS,
   MESSAGE_NUMBERED,
   MESSAGE_PUBLISH,
@@ -22,7 +22,7 @@ import {Stage, type Client} from '../../server-support.ts'
 import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 import type {Link} from '../../../../src/core/cluster/peer/link.ts'
 
-const RELAY_TYPES = [MESSAGE_PUBLISH, MESSAGE_NUMBERED, MESSAGE_HOLDINGS, MESSAGE_FETCH, MESSAGE_FETCHED]
+const RELAY_TYPES = [MESSAGE_PUBLISH, MESSAGE_NUMBERED, MESSAGE_HOLDINGS, MESSAGE_FETCH, MESSAGE_RELAYED]
 
 /** Node 1 or 2 in a cluster of nodes 1 to 4, of which 3 only votes and 4 keeps a log. */
 class RelayNode {
