@@ -75,7 +75,7 @@ export default class ProxyCommand extends BaseCommand {
       options: ['close', 'resubscribe'] as const,
       default: 'close' as const,
       description:
-        'What the proxy does with a subscriber that may have missed messages. With resubscribe, the client cannot tell.',
+        'What happens to a subscriber that may have missed messages. With resubscribe, the client cannot tell.',
     })(),
     'allow-open': Flags.boolean({
       description:

@@ -25,7 +25,7 @@
  *   closed REASON           the node closes the connection on purpose, so the proxy closes its client too
  *   goodbye                 the node closes the connection because it stops. No request without a reply has run
  *   at CURSOR               the subscriber has been sent all its messages up to this cursor (message-ids.ts)
- *   proof PROOF             the `proof` for REPLAY, from feature level 10 on (core/execution/pubsub/proxied-subscribers.ts)
+ *   proof PROOF             the `proof` for REPLAY, from level 10 on (core/execution/pubsub/proxied-subscribers.ts)
  *   next ORIGIN NUMBER [ID [PUBLISHER GENERATION]]
  *                           the place, id and publisher of the message that follows
  *   gap                     the node may have missed messages of another node

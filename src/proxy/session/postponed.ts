@@ -8,7 +8,7 @@ import type {QueuedRequest, RequestQueue} from './request-queue.ts'
 export class Postponed {
   readonly #queue: RequestQueue
   readonly #flight: Flight
-  #requests: QueuedRequest[] = []
+  readonly #requests: QueuedRequest[] = []
 
   constructor(queue: RequestQueue, flight: Flight) {
     this.#queue = queue

@@ -2,8 +2,9 @@
  * Checks what subscribers receive. A publisher is one connection with one channel, and numbers its messages. A
  * subscription lasts from its confirmation until its connection ends.
  *
- * A message that is doubled, out of order or invented is always wrong. So is one that a subscription has skipped, unless
- * that then ends. A late one is only reported, because a fault may explain it. `Place` is the caller's description of where a client is connected.
+ * A message that is doubled, out of order or invented is always wrong. So is one that a subscription has skipped,
+ * unless the subscription then ends. A late one is only reported, because a fault may explain it. `Place` is the
+ * caller's description of where a client is connected.
  */
 
 /** An acknowledged message that has not arrived after this time counts as missed. */

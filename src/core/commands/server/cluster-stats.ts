@@ -99,7 +99,7 @@ export class ClusterStats implements SharedStats {
   readonly #slow = new Set<string>()
   /** The open rounds of other nodes, by process, with their deadlines in monotonic ms; and the clients that wait. */
   readonly #open = new Map<string, number>()
-  #waiting: (() => void)[] = []
+  readonly #waiting: (() => void)[] = []
   #leaderRoundAt = Number.NEGATIVE_INFINITY
   #sizes: SizeLines = []
 

@@ -12,8 +12,10 @@ import type {Field} from '../../execution/stats/info-field.ts'
 
 /** Fields of INFO clients, stats and cpu. The others there are counters. */
 const NOT_ADDED = /^(cluster_connections|instantaneous_eventloop_duration_usec|pubsub(shard)?_(channels|patterns))$/
-const GAUGES =
-  /^(instantaneous_|tracking_|client_recent_|clients_in_|total_(watched|blocking)_|kv_(slowlog|retry|receipt)_|maxclients$|(connected|blocked|pubsub|watching)_clients$)/
+const GAUGES = new RegExp(
+  '^(instantaneous_|tracking_|client_recent_|clients_in_|total_(watched|blocking)_|kv_(slowlog|retry|receipt)_' +
+    '|maxclients$|(connected|blocked|pubsub|watching)_clients$)',
+)
 const LARGEST = 'client_recent_max_output_buffer'
 
 export interface NodeFigures {

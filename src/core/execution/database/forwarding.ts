@@ -39,7 +39,7 @@ export interface Forwarding {
   handBack(session: Session, blocked: BlockedRequest | null): void
   /** Notes the reply to a blocked request of a proxy's client, which must not change afterwards. */
   served(blocked: BlockedRequest, reply: Buffer): void
-  /** Pushes back what was last popped for the proxy's connection with this token. False if this node has no such pop. */
+  /** Pushes back what was last popped for the proxy's connection with this token. False if there is no such pop. */
   putBackLast(token: string, checksum: number): boolean
   /** True if the session waits for a key on another node. */
   isBlocked(session: Session): boolean

@@ -83,7 +83,7 @@ export class HandedLogins {
     this.#lists.set(node, {users, tick: this.#ticks})
   }
 
-  /** Redeems a token. Returns null if it is not a login of this user, or if the user was deleted or turned off since. */
+  /** Redeems a token. Returns null if it is not a login of this user, or if the user is now deleted or off. */
   take(token: string, name: string): User | null {
     for (const {users} of this.#lists.values()) {
       const user = users.get(token)

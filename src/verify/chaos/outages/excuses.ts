@@ -115,7 +115,7 @@ function excuseGap(c: Case): Excuse | null {
   return causeIn(c, flight, ['a fault between publisher and subscriber', 'no copy with a majority'])
 }
 
-/** kv disconnects a subscriber that may have missed messages. One failure is no reason, unless it is of its own node. */
+/** kv disconnects a subscriber that may have missed messages. One failure excuses that only on its own node. */
 function excuseSubscriber(c: Case): Excuse | null {
   const {endedMs, port} = c.trouble
   const recently = {beganMs: endedMs - DOUBT_MS, endedMs}
