@@ -138,7 +138,7 @@ export const DATABASE_PATIENCE_MS = 5_000
 export const BUSY_MS_MAX = 10_000
 /** A blocking command without a reply for so long counts as blocked, even if no master has reported that. */
 export const PRESUMED_BLOCKED_MS = 1_000
-/** The client name of the connections with which kv's own tools poll a node. The slow log leaves them out. */
+/** The client name of the connections with which kv's tools and the proxy poll a node. Statistics leave them out. */
 export const POLLER_NAME = 'kv-poller'
 /**
  * How long a node remembers that a forwarded request has run, and how long it keeps the reply. A running entry node
@@ -202,6 +202,8 @@ export const CLOCK_DRIFT = 0.01
  * a sleep that is too short to be detected.
  */
 export const LEASE_MARGIN_MS = LEASE_MS_MAX * CLOCK_DRIFT
+/** A node that has had no lease for this long, more than the slowest failover, is cut off or has no majority. */
+export const OUT_OF_TOUCH_MS = 2_000
 /** A follower that hears nothing from the leader for between one and two times this long starts an election. */
 export const ELECTION_TIMEOUT_MS = 300
 /** A copy that owes an acknowledgement for longer is taken out of the in-sync sets of its masters. */

@@ -175,6 +175,6 @@ function proxyOptions(blueprint: Blueprint, seat: LocalSeat, {via, password}: La
     port: seat.ports.port,
     socket: unixSocket === undefined ? null : {path: unixSocket, mode: unixSocketMode},
     allowsOpen: configuration?.protection?.protectedMode === undefined,
-    ...{admin: null, tls: null, onUnknownOutcome: null, onMessageGap: 'resubscribe', maxClients, drainMs: DRAIN_MS},
+    ...{admin: null, tls: null, onUnknownOutcome: null, onMessageGap: 'close', maxClients, drainMs: DRAIN_MS},
   }
 }

@@ -59,6 +59,8 @@ export const NOTE_BLOCKED = 8
  * of 0.8 ignore this note too.
  */
 export const NOTE_PUBLISHED = 9
+/** CLIENT PAUSE holds the next request. Sent from feature level 10 on. */
+export const NOTE_PAUSED = 10
 
 /** The part of a session's state that the master needs. */
 export interface SessionState {
@@ -69,6 +71,8 @@ export interface SessionState {
   readonly id?: number
   /** Absent for the user `default`. */
   readonly user?: string
+  /** True if the session goes on although its user is off (`Session.keptUser`). */
+  readonly keepsUser?: boolean
   readonly isNoTouch: boolean
   readonly isMonitor: boolean
   readonly tracking: TrackingOptions | null

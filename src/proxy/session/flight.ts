@@ -14,6 +14,7 @@
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
+import {ERR_SWAPPED} from '../../protocol/spread-rules.ts'
 import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
 import {ABORT, ABORTED, NO_RECEIVERS, OUTCOME_UNKNOWN, PING, SPOILER, WATCH_FAILED, errorReply} from './replies.ts'
@@ -41,6 +42,8 @@ export class Flight {
   isRecalled = false
   /** True if the node has reported that this attempt of the request is blocked. So no attempt has popped anything. */
   isBlocked = false
+  /** The number of requests that were in flight when the node reported CLIENT PAUSE, and are still unanswered. */
+  pausedCount = 0
   /** True once any request of this attempt has been answered. */
   hasProgressed = false
   /**
@@ -97,6 +100,13 @@ export class Flight {
     return this.#batch.count > 0 ? this.#batch.handBackIn(error) : null
   }
 
+  /** True if SWAPDB has kept the oldest request from running, and it may be sent again after the rest of its flight. */
+  isSwapRefusal(error: string): boolean {
+    if (this.mode === 'batch' && this.#batch.isSwapRefusal(error)) return true
+    const {head, sentCount} = this.#queue
+    return error === ERR_SWAPPED && sentCount === 1 && !head!.command.isScript && this.mode !== 'transaction'
+  }
+
   send(route: Route, takesBatches: boolean): void {
     if (this.#queue.sentCount === 0) this.#begin(route, takesBatches)
     if (this.#isClosed) return
@@ -111,6 +121,7 @@ export class Flight {
   beginOnLanes(count: number, writeCount: number, stamp: number): BatchName | null {
     this.release()
     this.mode = 'batch'
+    this.pausedCount = 0
     if (writeCount === 0) return null
     this.#batch.begin({count, writeCount, stamp, tag: SPREAD_TAG}, this.#host.clock.realMs)
     return this.#batch.nextAttempt(this.#host.clock.realMs)
@@ -126,6 +137,7 @@ export class Flight {
     if (isOfBatch && this.#batch.count > 0) this.#batch.answered(1)
     if (isOfBatch) this.#toldTag = -1
     if (this.#riskyCount > 0) this.#riskyCount--
+    if (this.pausedCount > 0) this.pausedCount--
     this.#waitsSinceMs = -1
     this.hasProgressed = true
     this.isRecalled = this.isMultiRepeated = this.isBlocked = false
@@ -181,6 +193,7 @@ export class Flight {
     const {kind} = head
     this.beganAtMs = this.#host.clock.nowMs
     this.#isClosed = this.hasProgressed = false
+    this.pausedCount = 0
     if (head.mayWait && !(route.hasNotices && takesBatches)) head.hasBlocked = true
     if (this.#transaction.isOpen || kind === 'multi') this.mode = 'transaction'
     else if (this.#batch.doubtCount > 0 || (takesBatches && this.#beginBatch(route, kind))) this.#sendBatch(route)

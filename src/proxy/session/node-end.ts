@@ -211,7 +211,7 @@ export class NodeEnd implements UplinkOwner {
       if (bytes[from] === MINUS && this.#isRetried(request, lineText(bytes, from, to))) return
       this.#progress()
       this.#checkSettings(request)
-      if (!this.#pop.takes(request, bytes, from, to)) talk.answer(bytes, from, to)
+      if (!this.#pop.takes(request, this.uplink.link!, bytes, from, to)) talk.answer(bytes, from, to)
       return
     }
     if (role !== 'message' || talk.cursor.admits()) talk.client.write(bytes, from, to)
@@ -228,7 +228,9 @@ export class NodeEnd implements UplinkOwner {
     if (kind === 'next') {
       if (!cursor.announce(text)) this.#talk.noteGap()
     } else if (kind === 'at') cursor.moveTo(text)
+    else if (kind === 'proof') cursor.keepProof(text)
     else if (kind === 'gap') this.#talk.noteGap()
+    else if (kind === 'paused') flight.pausedCount = this.#queue.sentCount
     else if (kind === 'closed') owner.cutOff('by_node', `its node has closed it because of ${text}`)
     else if (kind === 'goodbye' && this.uplink.link!.entry !== null) this.uplink.leave('goodbye')
     else if (kind === 'blocked' && this.#awaited !== null) {
@@ -247,11 +249,11 @@ export class NodeEnd implements UplinkOwner {
   }
 
   beginStream(start: Buffer): boolean {
-    const {subscriptions, settings, transaction} = this.#talk
+    const {subscriptions, settings, transaction, postponed} = this.#talk
     const request = this.#awaited
     const role = subscriptions.roleOf(start, 0, start.length, request, settings.protocol)
     const isNeededWhole = request === null || request.putBack !== null || start[0] === MINUS || transaction.hasSettings
-    if (role !== 'message' && (role !== 'reply' || isNeededWhole)) return false
+    if (role !== 'message' && (role !== 'reply' || isNeededWhole || !postponed.isEmpty)) return false
     // Deliver a held pop reply first, because nothing may be written between the pieces of the streamed frame.
     this.#pop.deliver()
     this.#streamed = role === 'reply' ? request : null
@@ -279,6 +281,7 @@ export class NodeEnd implements UplinkOwner {
     const {flight, subscriptions, owner} = this.#talk
     const handBack = flight.handBackIn(error)
     if (handBack !== null) this.#handedBack(handBack)
+    else if (flight.isSwapRefusal(error)) this.#talk.postponed.add()
     else if (error === ERR_LOADING && this.#isQueued(request)) this.#moveTransaction()
     // Pass on a script's error, since a script can return any text. A read-only script may be retried on LOADING.
     else if (
@@ -362,9 +365,10 @@ export class NodeEnd implements UplinkOwner {
     if (isShakingHands) return
     this.#host.counts[isPlanned ? 'moves' : 'losses']++
     if (reader.isStreaming) return owner.disconnect('cut_reply', 'its node was lost in the middle of a long reply')
-    const canResume = subscriptions.canResume && (isPlanned || this.#host.policy.onMessageGap === 'resubscribe')
-    if ((subscriptions.isActive && !canResume) || settings.tracking === 'redirected')
+    if ((subscriptions.isActive && !subscriptions.canResume) || settings.tracking === 'redirected')
       return owner.disconnect('gap', 'it may have missed messages')
+    if (subscriptions.isActive && !isPlanned && !this.#talk.cursor.isReliable) this.#talk.noteGap()
+    if (owner.isOver) return
     if (settings.isIncomplete) return owner.disconnect('login', 'it has too many settings to repeat')
     this.owesInvalidation = settings.tracking === 'on' && settings.protocol === 3
     if (this.owesInvalidation) client.write(INVALIDATE_ALL)

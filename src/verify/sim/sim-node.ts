@@ -81,6 +81,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
       peerPort: port + 10_000,
       isVoterOnly: log !== null,
       ...(log && {log: log.mode}),
+      ...(options.hasSubscribers && {standalonePort: port + 1_000}),
       ...((log ?? journal) && {hasDataDir: true}),
     }
     const common = {self, seed: random.next32(), now: this.#clock(), state, injectedBugs}
@@ -281,7 +282,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     )
   }
 
-  push(): void {}
+  push(_session: Session, _write: (out: ReplyWriter) => void): void {}
 
   override exit(reason: string): void {
     this.#o.trace(`${this.id.slice(0, 4)} exits: ${reason}`)

@@ -8,9 +8,9 @@ import {selfOf} from '../../execution/topology/view.ts'
 import {newcomer, type Member} from '../../cluster/map/member.ts'
 import {helpReply} from '../shared/help.ts'
 import {text} from '../shared/spec-builders.ts'
-import {attach, replay, statusOf, strayNote, tunnel} from './proxy-commands.ts'
+import {attach, putBack, replay, statusOf, strayNote, tunnel} from './proxy-commands.ts'
 import {formatByOwner} from '../../../base/bucket-ranges.ts'
-import {BUCKET_COUNT} from '../../../constants.ts'
+import {BUCKET_COUNT, POLLER_NAME} from '../../../constants.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 
@@ -24,6 +24,14 @@ function hello(c: Context, more = ''): void {
   if (state === 'older' && isWaiting(engine)) return c.fail('LOADING This node has not joined its cluster yet')
   forwarding?.takeBatches(session)
   out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}) + more)
+}
+
+/** Only the probes of a proxy send this, so it marks the connection as one that statistics leave out. */
+function status(c: Context): void {
+  const {engine, session} = c
+  session.name = POLLER_NAME
+  if (engine.relay !== null) engine.relay.isProxied = true
+  hello(c, ` ${JSON.stringify(statusOf(engine))}`)
 }
 
 function nodes(c: Context): void {
@@ -113,7 +121,7 @@ export const BATCH_COMMAND: CommandSpec = {
       name: 'status',
       arity: 2,
       summary: "Returns the reply of KVBATCH HELLO and the node's limits for clients.",
-      run: (c: Context) => hello(c, ` ${JSON.stringify(statusOf(c.engine))}`),
+      run: status,
     },
     {
       ...FOR_PROXY,
@@ -151,11 +159,19 @@ export const BATCH_COMMAND: CommandSpec = {
     {
       ...FOR_PROXY,
       name: 'replay',
-      arity: 4,
+      arity: -4,
       complexity: 'O(N) where N is the number of recent messages',
       summary: 'Sends a subscriber the messages that it has missed between two nodes.',
-      args: [text('cursor'), text('age')],
+      args: [text('cursor'), text('age'), {...text('proof'), optional: true}],
       run: replay,
+    },
+    {
+      ...FOR_PROXY,
+      name: 'putback',
+      arity: 4,
+      summary: 'Pushes back the element that was last popped for a blocked client of kv proxy.',
+      args: [text('token'), text('checksum')],
+      run: putBack,
     },
     {
       ...SHARED,

@@ -29,7 +29,7 @@ import {eachQueued, enterDatabase, isMasterHere} from './enter-database.ts'
 import {declaresNoWrites} from '../script/no-writes.ts'
 import {REFUSE, RUN} from '../waiting/pause.ts'
 import {ROLE_SERVING} from '../../cluster/replication/roles.ts'
-import {MANY_BUCKETS, NO_BUCKET, type Session} from '../session/session.ts'
+import {MANY_BUCKETS, NO_BUCKET, isPoller, type Session} from '../session/session.ts'
 import {
   abortTransaction,
   endTransaction,
@@ -37,7 +37,7 @@ import {
   queueCommand,
   usesAllBuckets,
 } from './transaction-queue.ts'
-import {ERR_IN_USE} from '../database/forwarding.ts'
+import {ERR_IN_USE, PUT_BACK_NAME} from '../database/forwarding.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import {ERR_RECEIPT_KEY} from '../../../base/receipt-key.ts'
 import {WAITS_FOR_CLUSTER} from '../../../constants.ts'
@@ -91,6 +91,7 @@ function findsRoom(c: Context, isQueued: boolean): boolean {
   const {command, session} = c
   const {eviction} = c.engine
   if (isQueued && isForwardedTransaction(c)) return true
+  if (session.name === PUT_BACK_NAME && session.user === c.engine.users.root) return true
   if ((command.bits & IS_DENY_OOM) !== 0 && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
   const isAdding =
     command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)
@@ -136,12 +137,14 @@ export function mayAddData({bits}: Command): boolean {
 }
 
 /**
- * Checks AUTH and ACLs, and returns false if the request was refused. Requests from a tunnel were already checked on
- * their entry node.
+ * Checks AUTH and ACLs, and returns false if the request was refused. A master checks a forwarded request again,
+ * because its user may have changed while it waited. It checks a forwarded transaction only at EXEC: after a refused
+ * MULTI, the commands would run one by one.
  */
 function isPermitted(c: Context, command: Command): boolean {
   const {session} = c
-  if (session.entryNode !== '' || isNodeTalk(c)) return true
+  if (isNodeTalk(c)) return true
+  if (session.entryNode !== '' && (session.inTransaction || command.fullName === 'multi')) return true
   if (!session.isAuthenticated)
     return (command.bits & IS_NO_AUTH) !== 0 || isOpenSentinelTalk(c) || refuse(c, 'NOAUTH Authentication required.')
   // Skip the ACL check: clients recognize the standalone port by the error that CLUSTER commands get there.
@@ -279,8 +282,8 @@ function isPaused(c: Context): boolean {
     if (c.session.inTransaction) endTransaction(c)
     reject(c, ERR_NO_MASTER)
   } else {
-    parking.waitForUnpause(c.session)
-    c.verdict = PARKED
+    c.session.isPaused = pause.isOfClient
+    parkUntilWoken(c)
   }
   return true
 }
@@ -351,14 +354,14 @@ export function rejectUnknown(c: Context): void {
 /** Answers with an error before the request has run. Inside MULTI, this makes the later EXEC fail. */
 function reject({session, engine, out}: Context, error: string): false {
   session.isTransactionBad ||= session.inTransaction
-  engine.stats.countError(error)
+  if (!isPoller(session)) engine.stats.countError(error)
   out.error(error)
   return false
 }
 
 /** Like `reject`, and counts the rejection in the command's statistics. */
 function refuse(c: Context, error: string): false {
-  c.command.rejectedCalls++
+  if (!isPoller(c.session)) c.command.rejectedCalls++
   return reject(c, error)
 }
 

@@ -2,6 +2,7 @@
  * The engine's state for one client connection. The driver (src/node) creates it, passes it with each request, and
  * tells the engine when it closes.
  */
+import {POLLER_NAME} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import type {User} from '../acl/user.ts'
@@ -76,6 +77,8 @@ export class Session implements Watcher {
   isAuthenticated: boolean
   /** Null stands for the user `default`. */
   user: User | null = null
+  /** The session's user, if the session has turned that user off itself. Only such a session stays logged in. */
+  keptUser: User | null = null
   /**
    * `isNode` is true if the client has logged in as another node (admission/node-talk.ts). `hasNodeCertificate` is true
    * if it presented a node's certificate.
@@ -100,6 +103,8 @@ export class Session implements Watcher {
   replyMode = REPLY_ON
   /** True if the WAITING request was sent under CLIENT REPLY OFF or SKIP, so that its deferred reply is dropped. */
   isAnswerMuted = false
+  /** True while CLIENT PAUSE holds the session's request on this node. If the client closes, it is dropped. */
+  isPaused = false
   isReadonly = false
   isNoEvict = false
   isNoTouch = false
@@ -130,6 +135,8 @@ export class Session implements Watcher {
    * True if a proxy has just moved the client here, so that messages it published may still be in flight from any node.
    */
   hasMoved = false
+  /** The number of a published message that the session's next replies must wait for, or 0. The gate resets it. */
+  awaitedMessage = 0
   /** True while a proxy restores the subscriptions that a stopping node has handed over. */
   isResubscribing = false
 
@@ -191,4 +198,9 @@ export class Session implements Watcher {
     this.activeAt = now
     this.isAuthenticated = isAuthenticated
   }
+}
+
+/** True for a connection with which kv watches a node. Statistics and the slow log leave its requests out. */
+export function isPoller({name}: Pick<Session, 'name'>): boolean {
+  return name === POLLER_NAME
 }

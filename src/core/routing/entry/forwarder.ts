@@ -7,25 +7,24 @@
  */
 import {PRESUMED_BLOCKED_MS} from '../../../constants.ts'
 import {isSurelyPermitted} from '../../execution/admission/guard.ts'
-import {IS_BLOCKING, MAY_REPLICATE, USES_DATABASE, mayWrite, type Command} from '../../execution/command/command.ts'
+import {IS_BLOCKING, USES_DATABASE, mayWrite, type Command} from '../../execution/command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../execution/context.ts'
 import {isElsewhere} from '../../execution/database/reach.ts'
-import {transactionDatabase} from '../../execution/admission/enter-database.ts'
 import {untagged} from '../../execution/command/tagging.ts'
 import {mayHavePublished, messageCount} from '../waking.ts'
 import {MANY_BUCKETS, NO_BUCKET, REPLY_OFF, REPLY_ON} from '../../execution/session/session.ts'
 import {requestRefusal, spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
 import {notePassed} from '../spread/foretell.ts'
-import {endTransaction} from '../../execution/admission/transaction-queue.ts'
+import {databaseOfTransaction, takeTransaction} from './take-transaction.ts'
 import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
-import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
+import {PAUSED_NOTICE} from '../../../protocol/proxy-talk.ts'
 import {MessageOrder, type OrderDispatch} from './message-order.ts'
 import {leavesReceiptKey} from '../older/older-attempts.ts'
 import {putBackOf} from './put-back.ts'
 import {SessionStreams} from '../outgoing/session-streams.ts'
 import {Listening} from '../spread/listening.ts'
-import {withNewScript, withNewScripts} from '../spread/new-scripts.ts'
+import {withNewScript} from '../spread/new-scripts.ts'
 import {reroute} from '../spread/reroute.ts'
 import {Scatter} from '../spread/scatter.ts'
 import {IS_EXCLUSIVE, type ExclusiveRequest, type Outgoing} from '../outgoing/attempts.ts'
@@ -63,8 +62,6 @@ export class Forwarder implements Router, Addressee {
   #passedPieces: PassedPieces | null = null
   readonly #order: MessageOrder
   readonly #replies: ClientReplies
-  /** True if the last blocking request has found its keys empty, and really blocks. */
-  #hasBlocked = false
   #isParked = false
   #sessionChanges: readonly QueuedCommand[] = []
   #whenDrained: (() => void) | null = null
@@ -94,15 +91,19 @@ export class Forwarder implements Router, Addressee {
     return this.#sender.exclusive?.kind === 'blocking'
   }
 
+  get isPaused(): boolean {
+    return this.#streams.isPaused
+  }
+
   /**
-   * True if the client is held for a change of master, or really blocked. A blocking command that finds an element at
-   * once is treated like any other request.
+   * True if the client is held for a change of master, paused or really blocked. A blocking command that finds an
+   * element at once is treated like any other request.
    */
   get stopsAtClose(): boolean {
     const {switchPause, getsNotices, loop} = this.#dispatch
-    if (switchPause.has(this.#connection)) return true
+    if (switchPause.has(this.#connection) || this.isPaused) return true
     if (!this.isBlocked) return false
-    return this.#hasBlocked || !getsNotices || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
+    return this.#replies.hasBlocked || !getsNotices || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
   }
 
   get outgoing(): Outgoing {
@@ -142,6 +143,7 @@ export class Forwarder implements Router, Addressee {
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
     if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
+    if (verdict === PARKED && session.isPaused && this.#replies.reportsPauses) out.raw(PAUSED_NOTICE)
     if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING)) this.#order.published()
     if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
     // A command with keys does not change its session.
@@ -165,13 +167,13 @@ export class Forwarder implements Router, Addressee {
     const {lastCommand, databases} = this.#engine
     const {bits, fullName} = lastCommand
     const database = databases.of(session.database)
-    this.#start()
+    this.#replies.start()
     session.lastCommand = fullName
     sender.older.receiptIn = leavesReceiptKey(session, lastCommand, database) ? database : null
     if (session.inTransaction) return this.#takeTransaction(request, isExcepted)
     let kind: ExclusiveRequest['kind'] =
       (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
-    if (kind === 'blocking') this.#replies.putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
+    if (kind === 'blocking') this.#replies.expectPop(putBackOf(lastCommand, request))
     else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
     const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
     if (bucket >= 0 && sender.passed === null && !this.#replies.isMuted) {
@@ -183,7 +185,7 @@ export class Forwarder implements Router, Addressee {
       return DONE
     }
     if (kind === 'unrepeatable') sender.unanswered.add(request)
-    else this.#add(lastCommand, withNewScript(this.#engine, session.database, lastCommand, request))
+    else this.#add(lastCommand, withNewScript(this.#engine, session, session.database, lastCommand, request))
     return this.#send(session.database, bucket, kind, isExcepted)
   }
 
@@ -215,31 +217,18 @@ export class Forwarder implements Router, Addressee {
 
   #takeTransaction(exec: Request, isExcepted: boolean): number {
     const {session} = this
-    const {queue, watchesElsewhere, tracking} = session
-    const {databases, effects} = this.#engine
-    const {unanswered} = this.#sender
-    const used = transactionDatabase(session, databases.count)
-    const database = used < 0 ? session.database : used
+    const kind = session.watchesElsewhere ? 'watched transaction' : 'transaction'
+    const database = databaseOfTransaction(this.#engine, session)
     const bucket = this.#isSpread(database) ? transactionBucketOf(session) : NO_BUCKET
-    if (this.#engine.roles.isPassing) notePassed(this.#engine, database, session, this.#engine.lastCommand, exec)
-    this.#sessionChanges = sessionChangesIn(queue)
-    endTransaction({session, effects})
-    this.#engine.uncountLast()
-    if (tracking !== null) tracking.isExcepted = false
-    const sent = withNewScripts(this.#engine, database, queue)
+    this.#sessionChanges = sessionChangesIn(session.queue)
+    const {commands, hasEffect} = takeTransaction(this.#engine, session, database, exec)
     if (bucket === MANY_BUCKETS) {
-      this.beginScatter(database, isExcepted).addTransaction(sent)
+      this.beginScatter(database, isExcepted).addTransaction(commands)
       return DONE
     }
-    unanswered.addTransaction(sent.map(({request}) => request))
-    if (queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0)) unanswered.markWrite()
-    return this.#send(database, bucket, watchesElsewhere ? 'watched transaction' : 'transaction', isExcepted)
-  }
-
-  /** Resets the state before the first of a series of forwarded requests. */
-  #start(): void {
-    this.#hasBlocked = false
-    this.#replies.start()
+    this.#sender.unanswered.addTransaction(commands.map(({request}) => request))
+    if (hasEffect) this.#sender.unanswered.markWrite()
+    return this.#send(database, bucket, kind, isExcepted)
   }
 
   /**
@@ -306,10 +295,10 @@ export class Forwarder implements Router, Addressee {
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
     this.#sender.older.receiptIn = this.#engine.databases.of(this.session.database)
-    this.#replies.putBack = putBackOf(blocked.command, blocked.request)
     this.#add(blocked.command, untagged(blocked))
-    this.#start()
-    this.#hasBlocked = true
+    this.#replies.start()
+    this.#replies.expectPop(putBackOf(blocked.command, blocked.request))
+    this.#replies.hasBlocked = true
     this.#send(this.session.database, NO_BUCKET, 'blocking', false, waitedMs)
     this.#connection.complete(() => undefined)
   }
@@ -331,6 +320,22 @@ export class Forwarder implements Router, Addressee {
     this.#whenDrained = then
     this.#passedPieces?.release()
     if (this.isBlocked) this.#recall(then)
+    else if (this.isPaused) this.#dropPaused()
+  }
+
+  /**
+   * A master drops a paused request when its stream closes. Requests for other masters may have run, so the connection
+   * must close without a goodbye.
+   */
+  #dropPaused(): void {
+    this.session.closesAfterReply = true
+    this.#closeStreams()
+    this.#dispatch.loop.afterInput(() => this.#goOn())
+  }
+
+  paused(): void {
+    if (this.#whenDrained !== null) this.drain(this.#whenDrained)
+    else this.#replies.paused()
   }
 
   #recall(then: () => void): void {
@@ -370,9 +375,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   blocked(): void {
-    this.#hasBlocked = true
-    if (this.session.proxyToken !== null) this.#connection.relay(BLOCKED_NOTICE, 0, BLOCKED_NOTICE.length)
-    this.#connection.progressed?.()
+    this.#replies.blocked()
   }
 
   answered(): void {

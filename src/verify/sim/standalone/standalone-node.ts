@@ -3,9 +3,11 @@ import {Dispatcher} from '../../../core/routing/dispatcher.ts'
 import {Session} from '../../../core/execution/session/session.ts'
 import {SimNode} from '../sim-node.ts'
 import {SimConnection, type ConnectionOwner, type Outlet} from './sim-connection.ts'
+import {SIM_FACTS} from './sim-facts.ts'
 import {SimLink, type LinkOwner} from './sim-link.ts'
 import type {Member} from '../../../core/cluster/map/member.ts'
 import type {Barrier} from '../../../core/cluster/replication/gate.ts'
+import type {HostFacts} from '../../../core/execution/host.ts'
 import type {EventLoop} from '../../../tunnel/event-loop.ts'
 import type {ForwardingHost} from '../../../core/routing/host.ts'
 import type {TunnelPool} from '../../../core/routing/tunnel-pool.ts'
@@ -143,6 +145,10 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
     return #connections in this ? this.#clients.map(({session}) => session) : []
   }
 
+  override facts(): HostFacts {
+    return SIM_FACTS
+  }
+
   override complete(session: Session, write: (out: ReplyWriter) => void): void {
     this.#connections.get(session)?.complete(write)
     super.complete(session, write)
@@ -150,6 +156,10 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
 
   override completeWith(session: Session, pieces: readonly Buffer[]): void {
     super.completeWith(session, this.#connections.get(session)?.router!.frame?.(pieces) ?? pieces)
+  }
+
+  override push(session: Session, write: (out: ReplyWriter) => void): void {
+    this.#connections.get(session)?.push(write)
   }
 
   override wake(session: Session): void {
