@@ -9,8 +9,8 @@ import {deleteUser, requireUser} from '../../src/cli/cluster/users.ts'
 export default class UserDelete extends BaseCommand {
   static override summary = 'Delete a user, and close its connections on all nodes.'
   static override description = prose`
-    Needs confirmation or --yes. To refuse new connections but keep the open ones, remove the user's passwords instead:
-    kv user set NAME resetpass.
+    Needs confirmation or --yes. To refuse new connections but keep the open ones, disable the user instead: kv user
+    set NAME off.
   `
   static override examples = ['<%= config.bin %> user delete shop']
   static override args = {name: Args.string({required: true, ignoreStdin: true, description: 'The user.'})}

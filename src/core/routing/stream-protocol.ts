@@ -71,8 +71,6 @@ export interface SessionState {
   readonly id?: number
   /** Absent for the user `default`. */
   readonly user?: string
-  /** True if the session goes on although its user is off (`Session.keptUser`). */
-  readonly keepsUser?: boolean
   readonly isNoTouch: boolean
   readonly isMonitor: boolean
   readonly tracking: TrackingOptions | null

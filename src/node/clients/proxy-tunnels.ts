@@ -5,7 +5,7 @@
  * A tunnel does not count as a client, so CLIENT KILL and `timeout` leave it alone. The node answers the proxy's
  * heartbeats but never times out on them, because a proxy that was frozen must find its clients still connected.
  */
-import {isSurelyPermitted, userOf} from '../../core/execution/admission/guard.ts'
+import {isSurelyPermitted} from '../../core/execution/admission/guard.ts'
 import {parseOpening} from '../../protocol/proxy-talk.ts'
 import {requestOf} from '../../resp/request.ts'
 import {TUNNEL_HEARTBEAT_MS} from '../../tunnel/limits.ts'
@@ -106,8 +106,7 @@ export class ProxyTunnels {
   /** False once the proxy's user could no longer open a tunnel. */
   #isPermitted(outer: Session): boolean {
     const {engine} = this.#server
-    const isOn = userOf(engine, outer).rules.isOn
-    return isOn && isSurelyPermitted(engine, outer, engine.table.resolve(TUNNEL_REQUEST)!, TUNNEL_REQUEST)
+    return isSurelyPermitted(engine, outer, engine.table.resolve(TUNNEL_REQUEST)!, TUNNEL_REQUEST)
   }
 
   #accept(stream: Stream, text: string, outer: Session, host: string): void {

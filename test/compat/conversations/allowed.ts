@@ -48,10 +48,6 @@ const LIST = {
     where: 'everywhere',
     text: 'If a user loses the permission for a queued command before `EXEC`, none of the transaction runs. Valkey runs the other commands.',
   },
-  'user-off': {
-    where: 'everywhere',
-    text: 'Turning a user `off` closes its connections, except the one that has made the change. Valkey keeps them.',
-  },
   'last-pushes': {
     where: 'everywhere',
     text: 'A client that quits may miss the pushes that its own last requests cause on another node.',

@@ -12,7 +12,7 @@ import type {Request} from '../../../resp/request.ts'
 export class User {
   readonly name: string
   rules!: UserRules
-  /** True if the user is on and has all permissions, so that its requests need no check. */
+  /** True if the user has all permissions, so that its requests need no check. */
   mayDoAll = false
   readonly #table: CommandTable
   #selectors: readonly Selector[] | null = null
@@ -27,8 +27,7 @@ export class User {
     const {commands, keys, channels, databases} = rules.selectors[0]!
     this.rules = rules
     this.#selectors = null
-    this.mayDoAll =
-      rules.isOn && commands.join() === '+@all' && keys === null && channels === null && databases === null
+    this.mayDoAll = commands.join() === '+@all' && keys === null && channels === null && databases === null
   }
 
   /** Compiled on first use, because a node may have thousands of users of which few connect. */

@@ -25,14 +25,6 @@ export function userOf({users}: Pick<CommandPort, 'users'>, {user}: Session): Us
   return user ?? users.default
 }
 
-/**
- * True for a forwarded session whose user is off. Its entry node closes the client, but the master may wake a waiting
- * request before it learns that.
- */
-function isTurnedOff(user: User, {entryNode, keptUser}: Session): boolean {
-  return !user.rules.isOn && entryNode !== '' && keptUser !== user
-}
-
 /** Returns the missing permission, or null if the request is allowed. The request's keys must have no tag. */
 export function lackOf(user: User, command: Command, request: Request, database: number, count: number): Lack | null {
   const verdict = user.mayDoAll ? ALLOWED : user.check(command, request, database, count)
@@ -70,9 +62,7 @@ export function denial(
   database = c.session.database,
 ): string | null {
   const user = userOf(c.engine, c.session)
-  const lack: Lack | null = isTurnedOff(user, c.session)
-    ? {reason: 'command', object: command.fullName}
-    : lackOf(user, command, request, database, c.engine.databases.count)
+  const lack = lackOf(user, command, request, database, c.engine.databases.count)
   if (lack === null) return null
   noteDenial(c, {...lack, context, user: user.name})
   return lackText(user, lack, false)
@@ -118,9 +108,5 @@ export function isSurelyPermitted(
   const user = userOf(engine, session)
   if (!session.isAuthenticated || user.mayDoAll) return session.isAuthenticated
   const isWhole = command.subcommands === null && command.acceptsArity(request.argc)
-  return (
-    isWhole &&
-    !isTurnedOff(user, session) &&
-    lackOf(user, command, request, session.database, engine.databases.count) === null
-  )
+  return isWhole && lackOf(user, command, request, session.database, engine.databases.count) === null
 }

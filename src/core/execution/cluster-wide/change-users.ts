@@ -4,7 +4,6 @@
  */
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
-import {userOf} from '../admission/guard.ts'
 import {levelRefusal} from '../admission/redirects.ts'
 import {changeCatalog, newToken} from './catalog-change.ts'
 import {Refusal} from '../script/shebang.ts'
@@ -19,8 +18,7 @@ import type {Context, CommandPort} from '../context.ts'
 type Edit = (users: readonly StoredUser[]) => readonly StoredUser[] | string
 
 export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) => void): void {
-  const {engine, session} = c
-  const own = userOf(engine, session)
+  const {engine} = c
   const refusal = levelRefusal(engine, levelNeeded('users'))
   if (engine.isLoading || engine.cluster?.isAdmitted === false) return c.fail('CLUSTERDOWN The cluster is down')
   if (refusal !== null) return c.fail(refusal)
@@ -35,7 +33,6 @@ export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) 
         if (typeof wanted === 'string') throw new Refusal(`ERR ${wanted}`)
         const problem = usersProblem(wanted, engine.table)
         if (problem !== null) throw new Refusal(`ERR ${problem}`)
-        if (wanted.some((one) => one.name === own.name && !users.includes(one))) session.keptUser = own
         return usersEntry(catalog, wanted, token)
       },
       answer,

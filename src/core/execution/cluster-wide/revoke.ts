@@ -19,9 +19,7 @@ export function revoke(engine: CommandPort, changes: ReadonlyMap<User, UserChang
     else if (change === 'login') {
       session.user = null
       session.isAuthenticated = engine.users.isOpen
-    } else if (user.rules.isOn) session.keptUser = null
-    else if (session.keptUser === user) engine.databases.forwarding?.changed(session)
-    else close(engine, session)
+    }
   }
 }
 

@@ -83,11 +83,11 @@ export class HandedLogins {
     this.#lists.set(node, {users, tick: this.#ticks})
   }
 
-  /** Redeems a token. Returns null if it is not a login of this user, or if the user is now deleted or off. */
+  /** Redeems a token. Returns null if it is not a login of this user, or if the user was deleted since. */
   take(token: string, name: string): User | null {
     for (const {users} of this.#lists.values()) {
       const user = users.get(token)
-      if (users.delete(token) && user?.rules.isOn && user === this.#node.users.named(name)) return user
+      if (users.delete(token) && user !== undefined && user === this.#node.users.named(name)) return user
     }
     return null
   }

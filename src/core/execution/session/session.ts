@@ -77,8 +77,6 @@ export class Session implements Watcher {
   isAuthenticated: boolean
   /** Null stands for the user `default`. */
   user: User | null = null
-  /** The session's user, if the session has turned that user off itself. Only such a session stays logged in. */
-  keptUser: User | null = null
   /**
    * `isNode` is true if the client has logged in as another node (admission/node-talk.ts). `hasNodeCertificate` is true
    * if it presented a node's certificate.

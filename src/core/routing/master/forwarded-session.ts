@@ -253,7 +253,6 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     const {tracking, monitors} = this.#engine
     this.#user = state.user ?? DEFAULT_USER
     this.#findUser()
-    session.keptUser = state.keepsUser ? session.user : null
     session.database = state.database
     session.proto = state.proto
     session.name = state.name

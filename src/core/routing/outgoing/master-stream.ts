@@ -187,5 +187,5 @@ export function stateOf(session: Session, isExcepted = false, attempt: Attempt |
     prefixes: session.tracking.prefixes,
   }
   const state: SessionState = {id, database, proto, name, isNoTouch, isMonitor, tracking, isExcepted, attempt}
-  return JSON.stringify({...state, user: session.user?.name, keepsUser: session.keptUser === null ? undefined : true})
+  return JSON.stringify(session.user === null ? state : {...state, user: session.user.name})
 }

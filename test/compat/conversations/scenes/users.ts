@@ -40,13 +40,11 @@ export function* limitUser(cast: Cast): Steps {
   yield send(yield* cast.admin(), [request('ACL', 'SETUSER', user, ...cast.random.pick(LIMITS))])
 }
 
-/** A user is turned off or gets another password. After a new password, its connected clients stay logged in. */
+/** A user is turned off or gets another password. Its connected clients stay logged in. */
 export function* lockUser(cast: Cast): Steps {
   if (cast.users.size === 0) return yield* logIn(cast)
   const [user, password] = [cast.random.pick([...cast.users.keys()]), `p${cast.serial()}`]
   const state = cast.random.pick(['on', 'on', 'off'])
-  const isConnected = cast.all((name) => cast.field(name, 'user') === user).length > 0
-  if (state === 'off' && isConnected && cast.allows('user-off')) return
   yield send(yield* cast.admin(), [request('ACL', 'SETUSER', user, state, 'resetpass', `>${password}`)])
   cast.users.set(user, password)
 }

@@ -29,10 +29,10 @@ describe('logging in', () => {
     expect([say(user, 'AUTH u pw'), say(user, 'AUTH nobody pw')]).toEqual(
       Array(2).fill(expect.stringMatching(/^-WRONGPASS/)),
     )
+    say(admin, 'ACL SETUSER u off')
+    expect([say(user, 'AUTH u second'), say(user, 'ACL WHOAMI')]).toEqual([expect.stringMatching(/^-WRONGPASS/), 'u'])
     say(user, 'RESET')
     expect(say(user, 'ACL WHOAMI')).toBe('default')
-    say(admin, 'ACL SETUSER u off')
-    expect(say(user, 'AUTH u second')).toMatch(/^-WRONGPASS/)
   })
 
   test("default has the node's password until a rule speaks of passwords", () => {
@@ -88,36 +88,6 @@ describe('a change', () => {
       'OK',
     ])
     expect(say(admin, 'ACL DELUSER u')).toMatch(/no user who can/)
-  })
-
-  test('closes the connections of a user who is turned off, except the one that has done it', () => {
-    const {stage, admin, user} = withUser('+@all ~*')
-    const other = stage.connect()
-    say(other, 'AUTH u pw')
-    expect([say(user, 'ACL SETUSER u off'), say(user, 'SET a 1')]).toEqual(['OK', 'OK'])
-    expect([user.isClosed, other.isClosed]).toEqual([false, true])
-    say(admin, 'ACL SETUSER u on')
-    say(admin, 'ACL SETUSER u off')
-    expect([user.isClosed, admin.isClosed]).toEqual([true, false])
-  })
-
-  test.each(['MONITOR', 'SUBSCRIBE a', 'PSUBSCRIBE *'])('ends %s when the user loses that command', (line) => {
-    const {admin, user} = withUser('+@all &*')
-    user.send(...line.split(' '))
-    say(admin, 'ACL SETUSER u -get')
-    expect(user.isClosed).toBe(false)
-    say(admin, `ACL SETUSER u -${line.split(' ')[0]}`)
-    expect(user.isClosed).toBe(true)
-  })
-
-  test.each(['ACL SETUSER u resetkeys ~open:*', 'ACL SETUSER u -ft.aggregate'])('ends an open cursor: %s', (change) => {
-    const {admin, user} = withUser('+@all ~*', 0)
-    for (const name of ['secret', 'open']) say(admin, `FT.CREATE ${name} PREFIX 1 ${name}: SCHEMA n NUMERIC`)
-    for (const n of [1, 2, 3]) say(admin, `HSET secret:${n} n ${n}`)
-    const [, id] = say(user, 'FT.AGGREGATE secret * LOAD 1 @n WITHCURSOR COUNT 1') as [Plain, number]
-    expect(say(user, `FT.CURSOR READ secret ${id}`)).toEqual([expect.anything(), id])
-    say(admin, change)
-    expect(say(user, `FT.CURSOR READ open ${id}`)).toMatch(/^-NOPERM/)
   })
 
   test('closes the connections of a deleted user, and those that listen to what they may not any more', () => {

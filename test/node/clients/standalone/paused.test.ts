@@ -61,7 +61,7 @@ describe.each(CASES)('database $database through $node', ({database, node}) => {
 
   async function expectNoChange(): Promise<void> {
     const reader = await open('CLIENT UNPAUSE')
-    expect(await pipeline(reader, 'EXISTS a b c', 'LLEN q')).toEqual(['0', '1'])
+    expect(await pipeline(reader, 'EXISTS a b c', 'LLEN q')).toEqual([0, 1])
   }
 
   afterEach(() => admin('CLIENT UNPAUSE'))
@@ -89,9 +89,9 @@ describe.each(CASES)('database $database through $node', ({database, node}) => {
     await expectNoChange()
   })
 
-  test.each(['ACL DELUSER app', 'ACL SETUSER app off'])('a write does not run after %s', async (change) => {
+  test('a write does not run after its user is deleted', async () => {
     const client = await paused(['INCR a'])
-    await admin(change)
+    await admin('ACL DELUSER app')
     await expectNoChange()
     await client.untilClosed()
   })
