@@ -1,7 +1,7 @@
 import {Flags} from '@oclif/core'
 import {formatAddress} from '../src/base/address.ts'
 import {untilInterrupted} from '../src/tools/cluster/wait.ts'
-import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
+import {clusterFlags, localLogDir} from '../src/cli/connection/cluster-flags.ts'
 import {eventRow, KIND_NAMES, requireKinds} from '../src/cli/events/event-text.ts'
 import {HistoryReader} from '../src/tools/cluster/history.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
@@ -37,8 +37,11 @@ export default class Events extends BaseCommand {
     follow: Flags.boolean({char: 'f', description: 'Follow new events until Ctrl-C.'}),
   }
 
+  #findsLog = false
+
   async run(): Promise<void> {
     const {flags} = await this.parse(Events)
+    this.#findsLog = localLogDir(flags) !== undefined
     const since = timeOf('since', flags.since) ?? 0
     const kinds = flags.kind === undefined ? null : requireKinds(flags.kind)
     const isWanted = ({time, kind}: HistoryEvent): boolean => time >= since && (kinds?.includes(kind) ?? true)
@@ -64,7 +67,7 @@ export default class Events extends BaseCommand {
 
   #show(event: HistoryEvent): void {
     if (this.jsonEnabled()) this.emitJson(event)
-    else this.print(eventRow(event, this.style))
+    else this.print(eventRow(event, this.style, this.#findsLog))
   }
 
   #warn(text: string): void {

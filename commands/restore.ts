@@ -1,7 +1,7 @@
 import {Args, Flags} from '@oclif/core'
 import {parsePosition} from '../src/record/log-position.ts'
 import {untilInterrupted} from '../src/tools/cluster/wait.ts'
-import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
+import {clusterFlags, localLogDir} from '../src/cli/connection/cluster-flags.ts'
 import {withCluster} from '../src/cli/connection/connect.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {amountOf, wholeNumber} from '../src/cli/framework/flags.ts'
@@ -30,6 +30,9 @@ import {counted} from '../src/tools/text/units.ts'
 import type {CutChoice} from '../src/datalog/rebuild/cuts.ts'
 import type {TargetOptions} from '../src/tools/restore/restore-target.ts'
 
+const NO_LOG = 'An undo needs the folder of a data log.'
+const NO_LOG_HINT =
+  'Name it: kv restore LOG-DIR --undo ID. `kv start` has a data log from --nodes 2 on. Without one, restore a backup.'
 const DATABASE = {min: 0, max: DATABASES_MAX - 1, helpValue: 'number'}
 
 export default class Restore extends BaseCommand {
@@ -45,7 +48,8 @@ export default class Restore extends BaseCommand {
     empty, unless you add --replace. A data log can give the keys as of an earlier time.
 
     With --undo, a data log brings back the keys and search indexes that a FLUSHDB, FLUSHALL or FT.DROPINDEX DD
-    has deleted. All databases keep serving, and keys that were written or deleted since stay as they are.
+    has deleted. All databases keep serving, and keys that were written or deleted since stay as they are. The data log of
+    kv start need not be named.
   `
   static override examples = [
     '<%= config.bin %> restore kv.backup',
@@ -109,8 +113,11 @@ export default class Restore extends BaseCommand {
 
   async run(): Promise<unknown> {
     const {argv, flags} = await this.parse(Restore)
-    const paths = argv as string[]
     const {'before-event': event, 'dry-run': isDryRun} = flags
+    const isFromLog = [flags.undo, event, flags.until, flags['before-record']].some((given) => given !== undefined)
+    const logDir = isFromLog && argv.length === 0 ? localLogDir(flags) : undefined
+    const paths = logDir === undefined ? (argv as string[]) : [logDir]
+    if (flags.undo !== undefined && paths.length === 0) throw new KvError('E_USAGE', NO_LOG, NO_LOG_HINT)
     if (flags.abort ? paths.length > 0 : paths.length === 0)
       throw new KvError('E_USAGE', flags.abort ? '--abort takes no file.' : 'Name the backup or log to restore.')
     if ((flags.into !== undefined || flags.replace) && flags.db === undefined && event === undefined)

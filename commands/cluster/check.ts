@@ -8,7 +8,7 @@ import {levelNote, levelsOf} from '../../src/cli/cluster/upgrade.ts'
 import {personalHint} from '../../src/tools/text/shell-quote.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {failureJson, failureLine, toFailure} from '../../src/cli/framework/error-report.ts'
-import {formatCount} from '../../src/tools/text/units.ts'
+import {counted} from '../../src/tools/text/units.ts'
 import {WatchCommand, watchFlags, type View} from '../../src/cli/framework/watch-command.ts'
 import {EXIT} from '../../src/errors.ts'
 import {askRedisCluster} from '../../src/cli/cluster/redis-state.ts'
@@ -69,7 +69,8 @@ export default class ClusterCheck extends WatchCommand {
 
   #viewOf({state, problems, notes}: Checked): View {
     const isOk = problems.length === 0
-    const nodes = state.members.length === 1 ? '1 node' : `${formatCount(state.members.length)} nodes`
+    const logs = state.members.filter(({log}) => log !== undefined).length
+    const nodes = counted(state.members.length - logs, 'node') + (logs === 0 ? '' : ` and ${counted(logs, 'data log')}`)
     const text = isOk
       ? `The cluster of ${nodes} is ${this.style.green('healthy')}.`
       : problemLines(problems, this.style)

@@ -4,6 +4,7 @@ import type {Address} from '../../base/address.ts'
 import {DEFAULT_PORT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {accessFlagsOf, chosenContext, type Context} from './contexts.ts'
+import {runningHere} from './running-server.ts'
 import {shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'
 import {problemsOf} from '../check/cluster-check.ts'
 import {byCause} from '../check/root-cause.ts'
@@ -25,6 +26,12 @@ export const clusterFlags = {
     helpValue: 'host:port,...',
     description: 'Any node of the cluster. Given a comma-separated list, kv uses the first that answers.',
   }),
+}
+
+/** The folder of the data log, if `node` names the `kv start` that runs here and it has one. */
+export function localLogDir({node}: ConnectFlags): string | undefined {
+  const running = runningHere()
+  return running?.node === node ? running.logDir : undefined
 }
 
 /** `address` is that of the node that answered. */

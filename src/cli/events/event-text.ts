@@ -14,16 +14,17 @@ import {typedList} from '../../tools/text/pasted-text.ts'
 export const KIND_NAMES = Object.keys(EVENT_KINDS)
 const KIND_CHARS = Math.max(...KIND_NAMES.map((name) => name.length))
 
-/** The time is UTC, as `--since` reads it. */
-export function eventRow(event: HistoryEvent, style: ChalkInstance): string {
+/** The time is UTC, as `--since` reads it. `findsLog`: `kv restore` needs no folder of a data log. */
+export function eventRow(event: HistoryEvent, style: ChalkInstance, findsLog: boolean): string {
   const kind = event.kind.padEnd(KIND_CHARS)
   const time = style.dim(new Date(event.time).toISOString())
-  return `${time}  ${EVENT_KINDS[event.kind] ? style.yellow(kind) : kind}  ${printable(eventLine(event))}${undoText(event)}`
+  return `${time}  ${EVENT_KINDS[event.kind] ? style.yellow(kind) : kind}  ${printable(eventLine(event))}${undoText(event, findsLog)}`
 }
 
-function undoText({id, position, flushId, isLogged}: HistoryEvent): string {
+function undoText({id, position, flushId, isLogged}: HistoryEvent, findsLog: boolean): string {
   if ((position ?? flushId) === undefined) return ''
-  return ` [event ${id}] ${isLogged === false ? 'No data log had all of these keys, so restore them from a backup.' : `To undo it: kv restore LOG-DIR --undo ${id}`}`
+  if (isLogged === false) return ` [event ${id}] No data log had all of these keys, so restore them from a backup.`
+  return ` [event ${id}] To undo it: kv restore ${findsLog ? '' : 'LOG-DIR '}--undo ${id}`
 }
 
 /** The kinds of `failover,node-down`. Errors: E_USAGE. */

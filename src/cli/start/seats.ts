@@ -51,6 +51,8 @@ export interface Blueprint {
   readonly replicas: number
   /** The size of the data log, or null for none. */
   readonly logBytes: number | null
+  /** Options for only the start that loads `server.load`. */
+  readonly loading?: Pick<NodeOptions, 'acceptsLoss'>
   /** The ports that node `index` should get if they are free. The data log comes after the nodes. */
   portsOf(index: number): Ports
 }
@@ -135,10 +137,10 @@ export function commandOf(blueprint: Blueprint, seat: LocalSeat, launch: Launch<
 }
 
 function nodeOptions(blueprint: Blueprint, seat: LocalSeat, {turn, maxMemoryBytes}: Launch<LocalSeat>): NodeOptions {
-  const {server, hasProxy, replicas} = blueprint
+  const {server, hasProxy, replicas, loading} = blueprint
   const {load, password: _, moreHosts, unixSocket, ...shared} = server
   const loads = load !== undefined && seat.folder === server.dataDir && turn === 'first'
-  const own = {...shared, dataDir: seat.folder, maxMemoryBytes, replicas, ...(loads && {load})}
+  const own = {...shared, dataDir: seat.folder, maxMemoryBytes, replicas, ...(loads && {load, ...loading})}
   if (!hasProxy) return {...own, ...(moreHosts && {moreHosts}), ...(unixSocket !== undefined && {unixSocket})}
   const {configuration} = server
   const protection = {...configuration?.protection, isProxiedOutside: isExposed(server)}

@@ -54,6 +54,7 @@ export const serverFlags = {
     multiple: true,
     description: 'At the first start, load this backup, RDB file or append-only file.',
   }),
+  'accept-loss': Flags.boolean({description: 'Load the files although some of their data is missing or doubled.'}),
   'ignore-dump': startFlags['ignore-dump'],
   'skip-unsupported': startFlags['skip-unsupported'],
   'data-log-size': Flags.string({
@@ -111,6 +112,7 @@ export function blueprintOf(server: Blueprint['server'], count: number, flags: S
       'Leave it out, or use --temporary.',
     )
   const portsOf = (index: number) => ({port: flags.port === REDIS_PORT ? DEFAULT_PORT + index : 0})
-  if (count === 1) return {server, count, portsOf, hasProxy: false, replicas: 0, logBytes: null}
-  return {server, count, portsOf, hasProxy: true, replicas: 1, logBytes}
+  const shared = {server, count, portsOf, ...(flags['accept-loss'] && {loading: {acceptsLoss: true}})}
+  if (count === 1) return {...shared, hasProxy: false, replicas: 0, logBytes: null}
+  return {...shared, hasProxy: true, replicas: 1, logBytes}
 }

@@ -31,6 +31,15 @@ async function expectHealthy(cwd: string, ...flags: string[]): Promise<void> {
   expect(exit, stdout + stderr).toBe(0)
 }
 
+/** Types the command that `kv events` offers. */
+async function undoLastFlush(cwd: string): Promise<void> {
+  const offer = async (): Promise<string | undefined> =>
+    /To undo it: kv (.*)\n$/.exec((await kv(['events', '--kind', 'flush'], {cwd})).stdout)?.[1]
+  await expect.poll(offer, {timeout: 20_000}).toBeDefined()
+  const {exit, stderr} = await kv((await offer())!.split(' '), {cwd, timeoutMs: 120_000})
+  expect(exit, stderr).toBe(0)
+}
+
 describe('one node', () => {
   test('is one Redis server that kv finds, and has its data after Ctrl-C and kill -9', {tags: ['ci']}, async () => {
     const cwd = folderWith({'app/main.py': ''})
@@ -88,7 +97,7 @@ describe('one node', () => {
 })
 
 describe('three nodes', () => {
-  test('survive the kill of each process, and Ctrl-C moves nothing', {...LONG, tags: ['ci']}, async () => {
+  test('survive the kill of each process and a flush, and Ctrl-C moves nothing', {...LONG, tags: ['ci']}, async () => {
     const cwd = folderWith({})
     const server = await Server.start(cwd, THREE)
     await fill(server)
@@ -98,6 +107,9 @@ describe('three nodes', () => {
       await expectFilled(server)
     }
     await expectHealthy(cwd, '--wait')
+    await server.call('FLUSHDB')
+    await undoLastFlush(cwd)
+    await expectFilled(server)
     const buckets = async (): Promise<string> => (await kv(['buckets', 'list'], {cwd})).stdout
     const before = await buckets()
     await server.pressCtrlC()
@@ -163,6 +175,17 @@ describe('three nodes', () => {
     server.child.process.kill('SIGKILL')
     await server.child.exited
     await expectFilled(await Server.start(cwd, THREE))
+  })
+
+  test('undo a flush from before Ctrl-C', LONG, async () => {
+    const cwd = folderWith({})
+    const server = await Server.start(cwd, THREE)
+    await fill(server)
+    await server.call('FLUSHDB')
+    await server.pressCtrlC()
+    const again = await Server.start(cwd)
+    await undoLastFlush(cwd)
+    await expectFilled(again)
   })
 
   test('are not offered to other machines without a password', async () => {

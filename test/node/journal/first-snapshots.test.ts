@@ -7,7 +7,6 @@ import {expect, onTestFinished, test, vi} from 'vitest'
 import {disagreements} from '../../../src/cli/check/cluster-check.ts'
 import {LogFeed} from '../../../src/core/cluster/replication/log-feed.ts'
 import {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
-import {areDataLogsComplete} from '../../../src/tools/cluster/data-logs.ts'
 import {HistoryReader} from '../../../src/tools/cluster/history.ts'
 import {askMembers} from '../../../src/tools/cluster/witnesses.ts'
 import {runAll} from '../../redis-files/content.ts'
@@ -43,13 +42,9 @@ test('a data log counts only when it has all its snapshots', async () => {
   const dataLog = {dir, ack: 'async', segmentBytes: 2 ** 22, isDaily: false, isCompressed: false} as const
   await liveNode({join: [address], isVoterOnly: true, dataLog, dataDir: `${dir}/node`})
 
-  expect([await areDataLogsComplete(link), await problems()]).toEqual([
-    false,
-    expect.arrayContaining(['log-incomplete']),
-  ])
+  expect(await problems()).toContain('log-incomplete')
   expect(await flushAll()).toEqual([false, false, false, false])
   noSnapshots.mockRestore()
-  await waitFor('the log has all data', () => areDataLogsComplete(link), {timeoutMs: 60_000})
-  expect(await problems()).not.toContain('log-incomplete')
+  await expect.poll(problems, {timeout: 60_000}).not.toContain('log-incomplete')
   expect(await flushAll()).toEqual([true, true, true, true])
 }, 90_000)

@@ -135,7 +135,9 @@ describe('CONFIG', () => {
         ['hz', '50', 'heartbeat'],
       ],
     ]
-    expect(client.call('CONFIG', 'SET', 'appendonly', 'yes')).toMatch(/keeps nothing on disk: start it without --memory-only/)
+    expect(client.call('CONFIG', 'SET', 'appendonly', 'yes')).toMatch(
+      /keeps nothing on disk: start it without --memory-only/,
+    )
     expect(client.call('CONFIG', 'SET', 'appendfsync', 'often')).toMatch(/one of the following: always, everysec, no/)
     for (const [name, value, why] of others) {
       const error = client.call('CONFIG', 'SET', name!, value!)
