@@ -89,6 +89,15 @@ describe('one node', () => {
     await server.expectEnd()
   })
 
+  test('loads files that have a key twice only with --accept-loss', async () => {
+    const dump = readFileSync(`${REPO_ROOT}test/rdb/redis-7.0.rdb`)
+    const [cwd, flags] = [folderWith({'a.rdb': dump, 'b.rdb': dump}), ['--load', 'a.rdb', '--load', 'b.rdb']]
+    const {exit, stderr} = await kv(['start', '--port', '0', ...flags], {cwd})
+    expect([exit, stderr]).toEqual([2, expect.stringContaining('add --accept-loss')])
+    const server = await Server.start(cwd, [...flags, '--accept-loss'])
+    expect(await server.call('DBSIZE')).toMatch(/^:[1-9]/)
+  })
+
   test('gives other kv commands its password file', async () => {
     const cwd = folderWith({password: 'secret'})
     await Server.start(cwd, ['--password-file', 'password'])
