@@ -4,11 +4,13 @@
  * @module-tag release
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {expect, test} from 'vitest'
+import {expect, onTestFinished, test} from 'vitest'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
+import {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
 import {makeFolder} from '../folder.ts'
 import {connectTo, HOST, isAtRest, nodeChild, pipeline, type NodeChild} from '../live-node.ts'
+import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
 const ELEMENTS = 50_000
@@ -16,8 +18,10 @@ const PATIENCE = {timeoutMs: 40_000}
 
 async function switchOnAndOff(nodes: readonly NodeChild[], rounds: number): Promise<void> {
   const admins = await Promise.all(nodes.map(({port}) => connectTo(port)))
-  const change = async (mode: string, sign: string): Promise<void> => {
-    expect(await admins[0]!.call('CONFIG', 'SET', mode === 'no' ? 'appendonly' : 'appendfsync', mode)).toBe('+OK\r\n')
+  const link = new ClusterLink([{host: HOST, port: nodes[0]!.port}], {})
+  onTestFinished(() => link.close())
+  const change = async (mode: FsyncMode, sign: string): Promise<void> => {
+    await link.change({type: 'fsync', mode})
     for (const admin of admins) {
       await waitFor(sign, async () => (await admin.call('INFO', 'persistence')).includes(sign), PATIENCE)
     }

@@ -13,9 +13,9 @@ export const APPEND_ONLY: Setting = {
     const wanted = value.toLowerCase()
     if (wanted !== 'yes' && wanted !== 'no') return "argument must be 'yes' or 'no'"
     if (APPEND_ONLY.get(c) === wanted) return null
-    if (wanted === 'yes' && !c.engine.cluster?.journal)
-      return 'this node keeps nothing on disk: start it without --memory-only'
-    return agree(c, wanted === 'yes' ? 'everysec' : 'no')
+    if (wanted === 'no') return keepJournals(c)
+    if (!c.engine.cluster?.journal) return 'this node keeps nothing on disk: start it without --memory-only'
+    return agree(c, 'everysec')
   },
 }
 
@@ -29,6 +29,13 @@ export const APPEND_FSYNC: Setting = {
     if (mode === 'no') return APPEND_FSYNC.get(c) === 'always' ? agree(c, 'everysec') : null
     return APPEND_FSYNC.get(c) === mode ? null : agree(c, mode)
   },
+}
+
+/** With appendonly no, Redis still has its snapshots. kv would have nothing on disk. */
+function keepJournals({engine}: Context): null {
+  const text = 'appendonly stays yes, because the journal is the only copy on disk. `kv cluster fsync no` turns it off'
+  engine.host.log('warn', text, 'appendonly')
+  return null
 }
 
 /** Proposes the mode. It takes effect a moment later, when the map has it. */
