@@ -151,6 +151,16 @@ describe.each([0, 1])('database %i', (database) => {
     )
   })
 
+  test('does not get back what a later command has replaced by nothing', async () => {
+    await inIt('MSET k1 1 k2 1 k3 1 k4 1 k5 1 k6 1 k7 1')
+    const commands = [
+      ...['GETEX k1 EXAT 1', 'SINTERSTORE k2 {k2}no', 'ZRANGESTORE k3 {k3}no 0 -1', 'SORT {k4}no STORE k4'],
+      ...['BITOP OR k5 {k5}no', 'SET k6 v PXAT 1', 'GETEX k7 EX 100'],
+    ]
+    await undo(await flushed(() => inIt(`FLUSHDB; ${commands.join('; ')}`)))
+    expect(await inIt('EXISTS k1 k2 k3 k4 k5 k6; EXISTS k7')).toBe(':0 :1')
+  })
+
   test.each(['FT.DROPINDEX idx DD', 'FT.DROP idx'])('gets its documents and index back after %s', async (drop) => {
     await inIt('FT.CREATE idx PREFIX 1 doc: SCHEMA t TEXT; FT.CREATE other PREFIX 1 x SCHEMA t TEXT')
     await runAll(plain, [['SELECT', `${database}`], ...many(300, (i) => ['HSET', `doc:${i}`, 't', `word ${i}`])])

@@ -119,9 +119,11 @@ export function* joinStrings(
   const {keyspace} = effects
   const {memory} = keyspace
   if (bytes === 0) {
-    if (target.find() === 0) return (out) => out.integer(0)
-    effects.delete(change.bucket, change.node)
-    target.notify(EVENT_GENERIC, 'del')
+    if (target.find() === 0) target.missedDeletion()
+    else {
+      effects.delete(change.bucket, change.node)
+      target.notify(EVENT_GENERIC, 'del')
+    }
     return (out) => out.integer(0)
   }
   const ordered = setsFirstApart(how) ? [...sources.slice(1), sources[0]!] : sources

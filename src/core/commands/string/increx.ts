@@ -170,7 +170,7 @@ function store(c: Context, options: Options, node: number, text: string, until: 
   const hasTime = options.unit !== null && !(options.isOnlyFirst && before !== NO_EXPIRY)
   const at = hasTime ? until : options.isPersist ? NO_EXPIRY : before
   if (hasTime && until <= c.expiredAt) {
-    if (node === 0) return
+    if (node === 0) return c.missedDeletion(1)
     c.effects.delete(c.bucket, node)
     return c.notify(EVENT_GENERIC, 'del')
   }

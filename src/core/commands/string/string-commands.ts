@@ -165,6 +165,7 @@ function getex(c: Context): void {
     }
   }
   const node = c.lookupRead(1)
+  if (node === 0 && unit?.isAbsolute && c.integer(c.argc - 1) * unit.unitMs <= c.expiredAt) c.missedDeletion(1)
   if (node === 0) return c.out.null()
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   let at = NO_EXPIRY

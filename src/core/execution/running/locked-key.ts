@@ -3,6 +3,7 @@
  * each step.
  */
 import {Change} from '../../../record/codec.ts'
+import {OP_DELETE} from '../../../record/op.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Context} from '../context.ts'
 
@@ -11,12 +12,14 @@ export class LockedKey {
   readonly #bucket: number
   readonly #key: Buffer
   readonly #hashCode: number
+  readonly #recordsMisses: boolean
   #change: Change | null = null
 
   /** Takes the key from argument `i`. */
   constructor(c: Context, i: number) {
     this.effects = c.effects
     this.#bucket = c.bucket
+    this.#recordsMisses = c.engine.undos.recordsMisses(c.bucket)
     this.#key = c.copy(i)
     this.#hashCode = c.keyspace.hash(this.#key, 0, this.#key.length)
   }
@@ -40,6 +43,13 @@ export class LockedKey {
     const node = this.effects.keyspace.find(this.#bucket, this.#hashCode, this.#key, 0, this.#key.length)
     if (this.#change !== null) this.#change.node = node
     return node
+  }
+
+  /** Like `Context.missedDeletion`. */
+  missedDeletion(): void {
+    if (!this.#recordsMisses) return
+    this.change.op = OP_DELETE
+    this.effects.recordOfKey(this.change)
   }
 
   /** Emits a keyspace notification for this key, like `Context.notify`. */
