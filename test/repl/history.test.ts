@@ -14,6 +14,9 @@ const WITH_PASSWORD = [
   'migrate host 1 key 0 100 AUTH2 ada pw',
   'config set maxmemory 1 requirepass pw',
   'config set primaryauth pw',
+  'config set requirepas pw',
+  'acl setusr ada >pw',
+  'hello 3 default pw',
   'config set tls-key-file-pass pw',
   'acl \\\n setuser ada on >pw',
   'acl dryrun ada auth pw',
@@ -37,6 +40,7 @@ test.each(WITH_PASSWORD)('%j is secret behind any prefix', (line) => {
 test('ordinary lines are not', () => {
   const lines = [
     ...['get auth:token', 'hset user:1 mail ada@example.com author ada', 'config set maxmemory 1gb', 'acl whoami'],
+    ...['hello 3', 'hello 3 setname me', 'acl list > users.txt', 'config get maxmemory-policy'],
     ...['user set ada on --new-password-file ./secrets/ada', 'set home https://example.com', 'get a > a.txt'],
   ]
   expect(lines.filter(isSecret)).toEqual([])
