@@ -72,7 +72,7 @@ export default class NodeStart extends NodeCommand {
     const {flags} = await this.parse(NodeStart, [...sources.argv, ...this.argv])
     refuseRedisSaveFile(flags['save-file'])
     const ofFlags = nodeOptions(flags)
-    await using folder = await takeDefaultFolder(ofFlags, flags, sources.file)
+    await using folder = await takeDefaultFolder(ofFlags, flags, sources)
     const options = await sources.complete({...ofFlags, ...(folder && {dataDir: folder.path})}, flags)
     const starter = await starterOfCores(flags.cores, options.dataDir, flags['log-level'], this.jsonEnabled())
     if (flags['check-config']) {

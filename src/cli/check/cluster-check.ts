@@ -7,7 +7,7 @@ import {clockProblems} from './clock-check.ts'
 import type {Witness} from '../../tools/cluster/witnesses.ts'
 import {countOf, isAlone, memberById, memberName, shortId} from '../../tools/cluster/cluster-state.ts'
 import {contactProblems} from './contact-check.ts'
-import {shellAddress} from '../../tools/text/shell-quote.ts'
+import {shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'
 import {formatBytes, formatCount} from '../../tools/text/units.ts'
 import {redisProblems} from './redis-check.ts'
 import {startCommand} from './start-command.ts'
@@ -42,7 +42,7 @@ export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
 }
 
 /** Buckets that are in no node's memory any more may still be in a data log. */
-function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
+function lostProblem({lost, members}: ClusterState, {nodeFlag, logDir = './log'}: Asked): Problem {
   const what = `The last copy of ${bucketText(lost)} is gone: they are not served.`
   const problem = {kind: 'lost', severity: 'outage', buckets: lost} as const
   const log = members.find((member) => member.log !== undefined)
@@ -54,8 +54,8 @@ function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
     const text = `${what} A backup or savefile that has them brings them back, with \`${load('FILE')}\`. \`kv buckets use-stale\` looks for older copies on the nodes. Otherwise they can only start empty.`
     return {...problem, text, command: `kv buckets accept-loss ${lost}${nodeFlag}`}
   }
-  const text = `${what} The data log of ${memberName(log)} has them: start one more node with its folder (here ./log) or a copy of it.`
-  return {...problem, text, command: load('./log')}
+  const text = `${what} The data log of ${memberName(log)} has them: start one more node with its folder (here ${logDir}) or a copy of it.`
+  return {...problem, text, command: load(shellQuote(logDir))}
 }
 
 /**
@@ -92,10 +92,11 @@ function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
-function bucketProblems(state: ClusterState, {address, nodeFlag}: Asked): Problem[] {
+function bucketProblems(state: ClusterState, asked: Asked): Problem[] {
+  const {address, nodeFlag} = asked
   const {lost, down, underReplicated} = state
   const problems: Problem[] = []
-  if (lost !== '') problems.push(lostProblem(state, nodeFlag))
+  if (lost !== '') problems.push(lostProblem(state, asked))
   if (down !== '') {
     const owners = state.members.filter(({isDown, masters}) => isDown && masters > 0)
     const names = owners.map(memberName).join(', ')

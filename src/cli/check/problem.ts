@@ -19,4 +19,6 @@ export interface Asked {
   readonly address: Address
   /** ` --node host:port` or ` --context NAME`, or '' if the next command finds the node without a flag. */
   readonly nodeFlag: string
+  /** The folder of the data log, if it is known. */
+  readonly logDir?: string | undefined
 }

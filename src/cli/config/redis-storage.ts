@@ -34,10 +34,15 @@ export function readStorage(values: FileValues): void {
   values.imply('fsync', mode === 'no' ? 'everysec' : mode, fsync)
 }
 
+/** True if the folder is the data dir of a node. */
+export function hasNode(folder: string): boolean {
+  return existsSync(join(folder, NODE_FILE))
+}
+
 /** Refuses a `dir` that has a folder which kv would take for its own. Errors: E_CONFIG. */
 export function refuseForeignLog(values: FileValues, dataDir: string | undefined): void {
   const given = values.flags.get('data-dir')
-  if (dataDir === undefined || given?.values[0] !== dataDir || existsSync(join(dataDir, NODE_FILE))) return
+  if (dataDir === undefined || given?.values[0] !== dataDir || hasNode(dataDir)) return
   if (!existsSync(join(dataDir, OWN_FOLDER))) return
   const hint = `Give kv a folder of its own: data-dir ${join(dataDir, 'kv')}`
   throw configError(given, `${dataDir} already has an entry named ${OWN_FOLDER}, and kv needs that name`, hint)

@@ -8,13 +8,14 @@
 import {KvError} from '../../errors.ts'
 import {isRedisPath} from '../../redis-files/locate.ts'
 import {nameOfFlag} from '../../settings/names.ts'
+import {DEFAULT_DATA_DIR} from '../connection/local-server.ts'
 import {toFailure} from '../framework/error-report.ts'
 import {configError, isYes, readConfigFile} from './config-file.ts'
 import {valuesOf} from './directives.ts'
-import {findDump, IGNORE_DUMP} from './found-dump.ts'
+import {existingDumps, findDump, IGNORE_DUMP, type DumpPlaces} from './found-dump.ts'
 import {withGuardedPorts} from './open-ports.ts'
 import {noteDifferences, protectionOf, refuseWeaker} from './protection.ts'
-import {refuseForeignLog} from './redis-storage.ts'
+import {hasNode, refuseForeignLog} from './redis-storage.ts'
 import {misspelledVariables, readVariables} from './variables.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeOptions} from '../../node/options.ts'
@@ -90,6 +91,11 @@ export class StartSources {
       }
       if (!this.#typed.has(flag)) given.set(flag, value)
     }
+    // An edit of the file must not lead to another folder.
+    if (this.leavesFolderOpen) {
+      if (hasNode('.') && !hasNode(DEFAULT_DATA_DIR)) given.set('data-dir', {values: ['.'], origin: 'the data in it'})
+      else given.delete('data-dir')
+    }
     return new StartSources(this.#shapes, this.#typed, given, this.file, this.#env)
   }
 
@@ -151,13 +157,28 @@ export class StartSources {
       file,
       note: (text) => this.#notes.push(text),
     })
-    const isDefaultFolder = options.dataDir !== undefined && this.originOf('data-dir') === undefined
     const mode = file?.last('cluster-enabled')
     const naming = mode && isYes(mode) && options.standalonePort === undefined && {hasClusterKeys: true}
-    this.#dump = flags['ignore-dump'] ? undefined : await findDump({...options, ...naming}, {file, isDefaultFolder})
+    this.#dump = flags['ignore-dump'] ? undefined : await findDump({...options, ...naming}, this.#placesOf(options))
     if (this.#dump === undefined) return options
     this.#notes.push(`This first start loads ${this.#dump}, and leaves that file unchanged.`)
     return {...options, ...(isRedisPath(this.#dump) && naming), load: [this.#dump]}
+  }
+
+  /** The dumps that a first start would choose from. */
+  dumpsOf(options: NodeOptions): string[] {
+    return existingDumps(options, this.#placesOf(options))
+  }
+
+  #placesOf({dataDir}: NodeOptions): DumpPlaces {
+    return {file: this.file, isDefaultFolder: dataDir !== undefined && this.originOf('data-dir') === undefined}
+  }
+
+  /** True if there is a file, and neither it nor a flag or variable names a folder for the data. */
+  get leavesFolderOpen(): boolean {
+    const {file} = this
+    if (file === null || ['data-dir', 'memory-only', 'temporary'].some((flag) => this.#typed.has(flag))) return false
+    return this.#given.get('data-dir') === file.flags.get('data-dir') && !file.last('dir') && !file.last('data-dir')
   }
 
   #withFile(options: NodeOptions): NodeOptions {

@@ -4,7 +4,7 @@ import type {Address} from '../../base/address.ts'
 import {DEFAULT_PORT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {accessFlagsOf, chosenContext, type Context} from './contexts.ts'
-import {runningHere} from './running-server.ts'
+import {serverHere} from './local-server.ts'
 import {shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'
 import {problemsOf} from '../check/cluster-check.ts'
 import {byCause} from '../check/root-cause.ts'
@@ -30,14 +30,15 @@ export const clusterFlags = {
 
 /** The folder of the data log, if `node` names the `kv start` that runs here and it has one. */
 export function localLogDir({node}: ConnectFlags): string | undefined {
-  const running = runningHere()
-  return running?.node === node ? running.logDir : undefined
+  const server = serverHere()
+  return server?.node === node ? server.logDir : undefined
 }
 
 /** `address` is that of the node that answered. */
-function askedOf({node, context}: ConnectFlags, address: Address): Asked {
+function askedOf(flags: ConnectFlags, address: Address): Asked {
+  const {node, context} = flags
   const current = process.env['KV_NODE'] || (contextNamed(process.env['KV_CONTEXT'])?.node ?? DEFAULT_NODE)
-  if (node === current) return {address, nodeFlag: ''}
+  if (node === current) return {address, nodeFlag: '', logDir: localLogDir(flags)}
   const isOfContext = context !== undefined && contextNamed(context)?.node === node
   return {address, nodeFlag: isOfContext ? ` --context ${shellQuote(context)}` : ` --node ${shellAddress(address)}`}
 }

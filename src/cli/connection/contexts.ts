@@ -11,7 +11,7 @@ import {savedText, strangeWords, type StrangeLine} from '../../base/saved-text.t
 import {KvError} from '../../errors.ts'
 import {nodeAddresses} from '../../tools/text/addresses.ts'
 import {wantsTls, type AccessFlags, type ConnectFlags} from './connect.ts'
-import {runningHere} from './running-server.ts'
+import {serverHere, type LocalServer} from './local-server.ts'
 import {shellQuote} from '../../tools/text/shell-quote.ts'
 import {xdgFolder} from '../../disk/xdg.ts'
 
@@ -178,13 +178,13 @@ function requireContext({byName}: Contexts, name: string): Context {
 }
 
 /**
- * The context to use when no node is named: the one with this name, else the `kv start` that runs here, else the
+ * The context to use when no node is named: the one with this name, else the `kv start` of this folder, else the
  * current one, else null. Errors: E_NOT_FOUND, E_CONTEXT.
  */
-export function chosenContext(name: string | undefined): Context | null {
+export function chosenContext(name: string | undefined): Context | LocalServer | null {
   if (name !== undefined && name !== '') return requireContext(readContexts(), name)
-  const running = runningHere()
-  if (running) return running
+  const server = serverHere()
+  if (server) return server
   const contexts = readContexts()
   return contexts.current === null ? null : requireContext(contexts, contexts.current)
 }

@@ -8,6 +8,7 @@ import {Command} from '@oclif/core'
 import type {Interfaces} from '@oclif/core'
 import type {ChalkInstance} from 'chalk'
 import {isUrl, parseServerUrl} from '../../client/connection/server-url.ts'
+import {refuseOtherServer} from '../connection/local-server.ts'
 import {KvError, type EXIT} from '../../errors.ts'
 import {choicesAsListed} from './argv.ts'
 import {accessFlagsOf, chosenContext} from '../connection/contexts.ts'
@@ -50,6 +51,7 @@ export abstract class BaseCommand extends Command {
     const isNamed = metadata.flags['node']?.setFromDefault !== true && (isTyped('node') || !isTyped('context'))
     const isFree = !isNamed && 'context' in (this.ctor.flags ?? {})
     const context = isFree ? chosenContext(flags['context'] as string | undefined) : null
+    if (context && 'state' in context) await refuseOtherServer(context)
     if (context) flags['node'] = context.node
     if ('tls' in known) followUrls(flags, output.args)
     for (const [name, value] of Object.entries(context ? accessFlagsOf(context) : {})) flags[name] ??= value

@@ -4,7 +4,7 @@
  *   node-2/, node-3/ ...   the data dirs of the other nodes
  *   data-log/              the data log. It is started last, so it shows that the growth from one node has finished
  *   start.lock/            keeps a second `kv start` out
- *   running.json           see cli/connection/running-server.ts
+ *   kv-start.json          see cli/connection/local-server.ts
  */
 import {join} from 'node:path'
 import {makeFolder} from '../../disk/durable-file.ts'
@@ -15,7 +15,7 @@ import {coresIn, numbersIn} from '../../supervisor/folder-names.ts'
 import {clearAway, readPast} from '../../supervisor/folders.ts'
 import {shellQuote} from '../../tools/text/shell-quote.ts'
 import {counted} from '../../tools/text/units.ts'
-import {runningIn} from '../connection/running-server.ts'
+import {serverIn} from '../connection/local-server.ts'
 import type {NodeLog} from '../../node/log.ts'
 
 const LOCK = 'start.lock'
@@ -36,7 +36,13 @@ export async function lockDataDir(dataDir: string, log: NodeLog): Promise<Folder
     return await lockFolder(dataDir, LOCK, {note: (words) => log.warn({}, words)})
   } catch (error) {
     if (!(error instanceof FolderInUse)) throw unusable(dataDir, '--data-dir', error)
-    const url = runningIn(dataDir)?.url
+    const {state, url} = serverIn(dataDir) ?? {}
+    if (state === 'copied')
+      throw new KvError(
+        'E_DATA_DIR_IN_USE',
+        `${dataDir} is a copy of the folder of a running kv start (${error.owner}), and has the identity of its nodes.`,
+        'Stop that one first. Or run kv backup FILE in its folder, and then kv start --data-dir NEW --port PORT --load FILE.',
+      )
     throw new KvError(
       'E_DATA_DIR_IN_USE',
       `kv start is already running with ${dataDir} (${error.owner})${url === undefined ? '' : `, at ${url}`}.`,

@@ -5,7 +5,8 @@ import {resolve} from 'node:path'
 import {formatAddress} from '../../base/address.ts'
 import {tryPort} from '../../node/listen.ts'
 import {makeScratchDir} from '../../supervisor/folders.ts'
-import {DEFAULT_DATA_DIR, noteEnded, noteRunning, type RunningServer} from '../connection/running-server.ts'
+import {DEFAULT_DATA_DIR, noteServer, serverIn, type ServerNote} from '../connection/local-server.ts'
+import {dumpMarks, refuseNewDump} from '../config/found-dump.ts'
 import {onStopSignals} from '../framework/stop-signals.ts'
 import {Progress} from '../output/progress.ts'
 import {LocalCluster, type LocalProcess} from './local-cluster.ts'
@@ -60,6 +61,13 @@ export async function runServer(run: ServerRun): Promise<NodeExit> {
   }
   const surroundings = {logLevel: flags['log-level'], isJson, scratchDir: flags.temporary ? dataDir : null}
   const cluster = new LocalCluster(blueprint, await seatsOf(blueprint, log), surroundings, hooks, log)
+  const note = (more: Partial<ServerNote>): Promise<void> =>
+    noteServer(dataDir, {...noteOf(cluster.processes, run), ...more}).catch((error: unknown) =>
+      log.warn({error: String(error)}, 'other kv commands need --node, because the data dir cannot be written'),
+    )
+  // The ports of a restart are known, and a command that waits for the server must not take it for another one.
+  const past = serverIn(dataDir)
+  if (past) await note({node: knownAddresses(cluster.processes) || past.node})
   await cluster.start(starting.signal).finally(() => progress.done())
   stop = (cause) => {
     tell({event: 'stopping', cause})
@@ -67,10 +75,9 @@ export async function runServer(run: ServerRun): Promise<NodeExit> {
   }
   const {address, processes} = cluster
   const url = `redis://${formatAddress(address)}`
-  held.defer(() => noteEnded(dataDir))
-  await noteRunning(dataDir, runningOf(url, processes, run)).catch((error: unknown) =>
-    log.warn({error: String(error)}, 'other kv commands need --node, because the data dir cannot be written'),
-  )
+  await note({url})
+  if (!flags.temporary)
+    held.defer(() => note({pid: undefined, dumps: dumpMarks(run.sources.dumpsOf(blueprint.server))}))
   tell({
     event: 'started',
     url,
@@ -91,6 +98,7 @@ async function prepare({flags, sources, log}: ServerRun, held: AsyncDisposableSt
   // A second start in the same folder should hear about the first, and not about its port.
   const isThere = existsSync(dataDir)
   if (isThere) await lock()
+  if (!flags['ignore-dump']) refuseNewDump(sources.dumpsOf(server), serverIn(dataDir)?.dumps, dataDir)
   await tryPort(server.host, flags.port)
   if (!isThere) await lock()
   const blueprint = blueprintOf(server, await nodeCount(dataDir, flags.nodes, log), flags)
@@ -98,12 +106,17 @@ async function prepare({flags, sources, log}: ServerRun, held: AsyncDisposableSt
   return blueprint
 }
 
-function runningOf(url: string, processes: readonly LocalProcess[], {flags}: ServerRun): RunningServer {
-  const nodes = processes.filter(({kind}) => kind === 'node')
+function knownAddresses(processes: readonly LocalProcess[]): string {
+  const nodes = processes.filter(({kind, address}) => kind === 'node' && address.port !== 0)
+  return nodes.map(({address}) => formatAddress(address)).join()
+}
+
+function noteOf(processes: readonly LocalProcess[], {flags}: ServerRun): ServerNote {
   const dataLog = processes.find(({kind}) => kind === 'log')
   const passwordFile = flags['password-file']
   return {
-    ...{pid: process.pid, url, node: nodes.map(({address}) => formatAddress(address)).join()},
+    pid: process.pid,
+    node: knownAddresses(processes),
     ...(passwordFile !== undefined && {passwordFile: resolve(passwordFile)}),
     ...(dataLog && {logDir: resolve(dataLog.folder)}),
   }

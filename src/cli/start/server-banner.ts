@@ -3,7 +3,7 @@ import {relative} from 'node:path'
 import type {ChalkInstance} from 'chalk'
 import {KV_VERSION} from '../../constants.ts'
 import {selfCommand, shellQuote} from '../../tools/text/shell-quote.ts'
-import {runningHere} from '../connection/running-server.ts'
+import {serverHere} from '../connection/local-server.ts'
 import {renderTable} from '../output/table.ts'
 import type {ServerStarted} from './run-server.ts'
 
@@ -11,7 +11,7 @@ import type {ServerStarted} from './run-server.ts'
 export function serverBanner(started: ServerStarted, isTemporary: boolean, style: ChalkInstance): string {
   const {url, pid, dataDir, processes} = started
   const nodes = processes.filter(({kind}) => kind === 'node')
-  const where = runningHere()?.pid === pid ? '' : ` --node ${shellQuote(nodes[0]!.address)}`
+  const where = serverHere()?.pid === pid ? '' : ` --node ${shellQuote(nodes[0]!.address)}`
   const kv = (command: string, rest = ''): string => `${selfCommand()} ${command}${where}${rest}`
   const near = relative('.', dataDir)
   const facts: (readonly [string, string])[] = [

@@ -7,7 +7,7 @@ import {LOG_LEVELS} from '../../node/logger.ts'
 import {isExposed} from '../../node/security/exposure.ts'
 import {LIMITS} from '../../settings/table.ts'
 import {hasRunBefore} from '../config/found-dump.ts'
-import {DEFAULT_DATA_DIR} from '../connection/running-server.ts'
+import {DEFAULT_DATA_DIR} from '../connection/local-server.ts'
 import {amountOf, wholeNumber} from '../framework/flags.ts'
 import {settingFlags} from '../node/setting-flags.ts'
 import {nodeOptions, startFlags, type StartFlags} from '../node/start-flags.ts'
@@ -87,7 +87,11 @@ export async function serverOptions(
   const options = await sources.complete(ofFlags, choices)
   if (flags.load !== undefined && (await hasRunBefore(options))) {
     const text = `${dataDir} already has data, and --load is for a first start.`
-    throw new KvError('E_USAGE', text, 'Leave --load out, or name an empty folder with --data-dir.')
+    throw new KvError(
+      'E_USAGE',
+      text,
+      'Leave --load out and use kv import or kv restore, or name an empty folder with --data-dir.',
+    )
   }
   const {password, aclFile, configuration, secret = randomBytes(32).toString('hex')} = options
   const isOpen = password === undefined && aclFile === undefined && configuration!.users.length === 0

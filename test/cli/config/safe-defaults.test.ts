@@ -1,5 +1,5 @@
 /** What a node does with its data and its ports if its flags do not say. */
-import {readdirSync, readFileSync, writeFileSync} from 'node:fs'
+import {readdirSync, readFileSync, utimesSync, writeFileSync} from 'node:fs'
 import {describe, expect, onTestFinished, test} from 'vitest'
 import LogStart from '../../../commands/log/start.ts'
 import NodeStart from '../../../commands/node/start.ts'
@@ -77,6 +77,14 @@ describe('the data dir', () => {
     expect(values.find(({name}) => name === 'data-dir')?.value).toBe(folder)
   })
 
+  test('stays the same when the file begins or ceases to ask for persistence', {tags: ['ci']}, async () => {
+    const start = ['node', 'start', '--config', 'redis.conf', '--check-config']
+    const begins = folderWith({'redis.conf': 'appendonly yes', 'kv-data-6379/node.json': ''})
+    expect((await kv(start, {cwd: begins})).stdout).toContain('kv-data-6379')
+    const ceases = folderWith({'redis.conf': 'maxmemory 1gb', 'node.json': ''})
+    expect(await kv(start, {cwd: ceases})).toMatchObject({exit: 2, stderr: expect.stringContaining('"dir ."')})
+  })
+
   test('of each node on a free port is its own, and has its keys after Ctrl-C', {tags: ['ci']}, async () => {
     const cwd = folderWith({})
     const nodes = await Promise.all([startIn(cwd), startIn(cwd)])
@@ -100,6 +108,15 @@ describe('a dump', {tags: ['ci']}, () => {
     await callOnce(first.standalonePort, 'FLUSHALL')
     await first.stop()
     expect(await callOnce((await startIn(cwd, '--standalone-port', '0')).standalonePort, 'DBSIZE')).toBe(':0\r\n')
+  })
+
+  test('that is newer than the append-only file beside it stops the start', async () => {
+    const cwd = folderWith({'dump.rdb': '', 'appendonlydir/appendonly.aof.manifest': ''})
+    const start = ['node', 'start', '--standalone-port', '0', '--check-config']
+    utimesSync(`${cwd}/dump.rdb`, 1, 1)
+    expect((await kv(start, {cwd})).stdout).toContain('appendonlydir')
+    utimesSync(`${cwd}/appendonlydir/appendonly.aof.manifest`, 0, 0)
+    expect(await kv(start, {cwd})).toMatchObject({exit: 2, stderr: expect.stringContaining('dump.rdb is newer than')})
   })
 
   test('that is damaged stops the start', async () => {

@@ -4,7 +4,7 @@
  * @module-tag release
  */
 import {once} from 'node:events'
-import {readdirSync, readFileSync, rmSync} from 'node:fs'
+import {appendFileSync, cpSync, readdirSync, readFileSync, rmSync} from 'node:fs'
 import {createServer, type AddressInfo} from 'node:net'
 import {describe, expect, onTestFinished, test} from 'vitest'
 import {connectTo} from '../../node/live-node.ts'
@@ -96,6 +96,41 @@ describe('one node', () => {
     expect([exit, stderr]).toEqual([2, expect.stringContaining('add --accept-loss')])
     const server = await Server.start(cwd, [...flags, '--accept-loss'])
     expect(await server.call('DBSIZE')).toMatch(/^:[1-9]/)
+  })
+
+  test('keeps its data through CONFIG SET appendonly no, and through an edit of its file', async () => {
+    const cwd = folderWith({'redis.conf': 'maxmemory 100mb\n'})
+    const first = await Server.start(cwd, ['--config', 'redis.conf'])
+    expect(await first.call('CONFIG', 'SET', 'appendonly', 'no')).toBe('+OK\r\n')
+    await fill(first)
+    await first.pressCtrlC()
+    appendFileSync(`${cwd}/redis.conf`, 'appendonly yes\n')
+    await expectFilled(await Server.start(cwd, ['--config', 'redis.conf']))
+  })
+
+  test('refuses a dump that was put there while it was stopped', async () => {
+    const cwd = folderWith({})
+    await (await Server.start(cwd)).pressCtrlC()
+    cpSync(`${REPO_ROOT}test/rdb/redis-7.0.rdb`, `${cwd}/dump.rdb`)
+    const {exit, stderr} = await kv(['start', '--port', '0'], {cwd})
+    expect([exit, stderr]).toEqual([2, expect.stringContaining('dump.rdb is new since kv stopped')])
+    await (await Server.start(cwd, ['--ignore-dump'])).pressCtrlC()
+    await (await Server.start(cwd)).pressCtrlC()
+  })
+
+  test('is found in another data dir, and is not mistaken for a copy or for another server', async () => {
+    const [cwd, copy] = [folderWith({}), folderWith({})]
+    const server = await Server.start(cwd, ['--data-dir', 'data'])
+    await expectHealthy(cwd)
+    const refused = {exit: 6, stderr: expect.stringContaining('is not running, and another one is at its address')}
+    cpSync(`${cwd}/data`, `${copy}/kv-data`, {recursive: true})
+    expect(await kv(['exec', 'FLUSHALL'], {cwd: copy})).toMatchObject(refused)
+    expect((await kv(['start', '--port', '0'], {cwd: copy})).stderr).toContain('kv-data is a copy')
+    await server.pressCtrlC()
+    const other = createServer().listen(Number(server.started.processes[0]!.address.split(':')[1]), '127.0.0.1')
+    onTestFinished(() => void other.close())
+    await once(other, 'listening')
+    expect(await kv(['exec', 'FLUSHALL'], {cwd})).toMatchObject(refused)
   })
 
   test('gives other kv commands its password file', async () => {
