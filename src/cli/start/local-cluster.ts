@@ -20,6 +20,8 @@ import type {ChildStarted, Surroundings} from '../../supervisor/messages.ts'
 /** The longest waits for copies and for the data log: in a new cluster, and in one whose clients are waiting. */
 const FIRST_SETTLE_MS = 60_000
 const SETTLE_MS = 5_000
+/** A stop is forced after this time. A node without a journal may otherwise wait for others that have ended. */
+const STOP_MS = 60_000
 
 export interface LocalProcess {
   readonly name: string
@@ -174,6 +176,7 @@ export class LocalCluster {
     // Nodes that all stop for a restart stop in place. Without journals there is nothing to return to.
     const order: StopOrder = this.#blueprint.server.fsync === 'no' ? wanted : {kind: 'restart', ...wanted}
     const exits: (readonly [LocalSeat, NodeExit])[] = []
+    using _deadline = setTimeout(() => supervisor.force(cause), STOP_MS)
     for (const group of this.#isTemporary ? [] : [[proxy], nodes, [log]]) {
       const running = group.filter((seat): seat is LocalSeat => !!seat && !!supervisor.children.get(seat)?.isServing)
       const stop = async (seat: LocalSeat) =>
