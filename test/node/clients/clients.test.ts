@@ -168,27 +168,25 @@ describe('CLIENT PAUSE', () => {
     expect(await admin.call('GET', 'n{x}')).toBe(`$4\r\n${8 * increments}\r\n`)
   })
 
-  it('a client that waits is not read from: what it goes on sending stays in its hands', async () => {
+  it('a client that waits may send up to the input limit, and is disconnected beyond it', async () => {
     const child = await nodeChild()
     const admin = await connectTo(child.port)
-    await admin.call('CLIENT', 'PAUSE', '100000')
+    await admin.call('CONFIG', 'SET', 'client-query-buffer-limit', '4mb')
+    await admin.call('CLIENT', 'PAUSE', '100000', 'WRITE')
     const before = rssBytes(child.pid)
-    const socket = await deaf(child.port)
-    const request = encodeCommand(['SET', 'k', Buffer.alloc(10_000, 'v')])
-    const all = Buffer.concat(Array<Buffer>(10_000).fill(request))
-    socket.write(all)
-    await sleep(400)
-    // 100 MB were sent; the kernel's buffers and one chunk are all that left us.
-    expect(socket.bytesWritten - socket.writableLength).toBeLessThan(all.length)
+    const sets = (key: string, count: number): Buffer =>
+      Buffer.concat(Array<Buffer>(count).fill(encodeCommand(['SET', key, Buffer.alloc(10_000, 'v')])))
+    const [modest, flood] = [await connectTo(child.port), await deaf(child.port)]
+    modest.write(sets('modest', 300))
+    flood.on('error', () => undefined).write(sets('flood', 10_000))
+    await waitFor('the client that sends 100 MB is disconnected', () => flood.destroyed)
     expect(rssBytes(child.pid) - before).toBeLessThan(20 * MB)
     expect(await admin.call('CLIENT', 'UNPAUSE')).toBe('+OK\r\n')
-    socket.resume()
-    let replies = 0
-    socket.on('data', (bytes: Buffer) => (replies += bytes.length))
-    await waitFor('all are answered', () => replies === 10_000 * '+OK\r\n'.length)
+    expect((await modest.replies(300)).map(String)).toEqual(Array<string>(300).fill('+OK\r\n'))
+    expect(await admin.call('EXISTS', 'flood')).toBe(':0\r\n')
   })
 
-  it('a connection that ends while it waits is forgotten; what it had sent is still done', async () => {
+  it('a connection that ends while it waits is forgotten, and its write is dropped', async () => {
     const node = await liveNode()
     const admin = await connectTo(node)
     await admin.call('CLIENT', 'PAUSE', '200')
@@ -200,10 +198,9 @@ describe('CLIENT PAUSE', () => {
     ended.end()
     await admin.call('CLIENT', 'KILL', 'ID', killedId)
     expect(String(await killed.untilClosed())).toBe('')
-    // Half-closed: it sends no more, and reads its reply.
-    expect(String(await ended.untilClosed())).toBe('+OK\r\n')
-    expect(await admin.call('EXISTS', 'ended')).toBe(':1\r\n')
-    expect(await admin.call('EXISTS', 'killed')).toBe(':0\r\n')
+    // A half-closed connection counts as closed, as in Valkey.
+    expect(String(await ended.untilClosed())).toBe('')
+    for (const name of ['cut', 'ended', 'killed']) expect(await admin.call('EXISTS', name)).toBe(':0\r\n')
     expect(await admin.call('INFO', 'clients')).toContain('blocked_clients:0\r\n')
   })
 })
