@@ -200,7 +200,7 @@ describe('ports', () => {
     async () => {
       const {address} = await liveNode({tls: authority.node({isOnly: false})})
       for (const socket of [connectPlainly(address), connectTls({...address, ...trusting.tls})]) {
-        const replies = await socket.end('CLIENT PAUSE 100 WRITE\r\nSET a 1\r\nGET a\r\nBLPOP jobs 0\r\n').toArray()
+        const replies = await socket.end('DEBUG SLEEP 0.1\r\nSET a 1\r\nGET a\r\nBLPOP jobs 0\r\n').toArray()
         expect(replies.join('')).toBe('+OK\r\n+OK\r\n$1\r\n1\r\n')
       }
     },
