@@ -61,7 +61,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'ack-majority': {replicas: 2},
   'dirty-read': {start: 8},
   'read-without-lease': {start: 85},
-  'lease-before-read': {faults: ['stall'], start: 96, pace: 20, clients: 30},
+  'lease-before-read': {faults: ['stall'], start: 98, pace: 20, clients: 30},
   'promote-on-reset': {faults: ['firewall'], seconds: 10, finds: /R7/},
   'sleep-unnoticed': {faults: ['sleep']},
   'skip-epoch-check': {},
@@ -106,7 +106,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
     finds: /counter:/,
   },
   'forward-rereads': {isStandalone: true, isMixed: false, faults: ['loss'], pace: 10, seconds: 15, finds: /behind it/},
-  'lane-twice': {...ON_LANES, faults: ['loss'], start: 3},
+  'lane-twice': {...ON_LANES, faults: ['loss'], start: 4},
   'lane-wrong-client': {...ON_LANES, faults: []},
   'first-part-only': {kinds: ['queue'], seconds: 5},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
@@ -154,12 +154,12 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
 }
 
 /** Of those that are about every kind of key: queues alone must show them, too, from these seeds on. */
-const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 31, 'drop-tail': 1}
+const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 31, 'drop-tail': 2}
 /** The same for streams alone. */
 const WITH_STREAMS: Readonly<Record<string, Hunt>> = {
   'ack-before-replica': {start: 2},
   'dirty-read': {faults: ['one-way', 'partition', 'kill'], pace: 10, start: 11},
-  'give-twice': {start: 8},
+  'give-twice': {start: 9},
 }
 
 test('every plant has a hunt', {tags: ['ci']}, () => {
