@@ -148,7 +148,7 @@ describe('what cannot start', () => {
   })
 
   test('an address that is not ours', async () => {
-    const {exit, stdout} = await kv(['node', 'start', '--host', '192.0.2.1', '--port', '0', '--json'])
+    const {exit, stdout} = await kv(['node', 'start', '--host', '192.0.2.1', '--allow-open', '--port', '0', '--json'])
     expect(exit).toBe(1)
     expect(JSON.parse(stdout)).toMatchObject({error: {code: 'E_ADDRESS'}})
   })
