@@ -60,9 +60,8 @@ export default class ProxyCommand extends BaseCommand {
       helpValue: 'port',
       description: `The port for clients; 0 picks a free one. Default: ${DEFAULT_PROXY_PORT}, or none with --socket.`,
     }),
-    socket: Flags.string({aliases: ['unix-socket'], helpValue: 'path', description: 'A Unix socket for clients.'}),
+    socket: Flags.string({helpValue: 'path', description: 'A Unix socket for clients.'}),
     'socket-mode': Flags.string({
-      aliases: ['unix-socket-mode'],
       helpValue: 'octal',
       dependsOn: ['socket'],
       description: 'The permissions of that socket. Default: 660.',

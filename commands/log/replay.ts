@@ -68,7 +68,6 @@ export default class LogReplay extends BaseCommand {
     })(),
     until: Flags.string({helpValue: 'time', description: 'Replay up to this time: ISO (UTC) or Unix ms.'}),
     bucket: Flags.string({
-      aliases: ['only'],
       helpValue: 'ranges',
       description: 'Only these buckets, such as 0-99,200.',
     }),

@@ -65,7 +65,7 @@ export default class LogTail extends BaseCommand {
       description: 'Only changes since this time: ISO (UTC), Unix ms, or an age such as 2h.',
     }),
     until: Flags.string({helpValue: 'time', description: 'Only changes up to this time.'}),
-    snapshots: Flags.boolean({aliases: ['images'], description: 'Also show bucket snapshots.'}),
+    snapshots: Flags.boolean({description: 'Also show bucket snapshots.'}),
     salvage: Flags.boolean({description: 'Continue past damage in the log (folders only).'}),
     ...accessFlags,
   }

@@ -6,7 +6,7 @@ import {SETTINGS} from './table.ts'
  * lacks are listed here if their names differ.
  */
 export const FLAG_OF: ReadonlyMap<string, string> = new Map([
-  ...Object.values(SETTINGS).flatMap(({names, flags: [flag]}) => names.map((name) => [name, flag] as const)),
+  ...Object.values(SETTINGS).flatMap(({names, flag}) => names.map((name) => [name, flag] as const)),
   ...Object.entries({
     bind: 'host',
     dir: 'data-dir',

@@ -20,8 +20,7 @@ type Value =
 export interface SettingRow {
   /** For CONFIG, the main name first. */
   readonly names: readonly string[]
-  /** The flag, and then its aliases. */
-  readonly flags: readonly [string, ...string[]]
+  readonly flag: string
   readonly value: Readonly<Value>
   readonly help: string
 }
@@ -33,19 +32,19 @@ const ALL_KEYS = ['allkeys-lru', 'allkeys-lfu', 'allkeys-random'] as const
 export const AVAILABILITY = {
   minReplicas: {
     names: ['min-replicas-to-write', 'min-slaves-to-write'],
-    flags: ['min-replicas'],
+    flag: 'min-replicas',
     value: {kind: 'count', default: 0, min: 0, max: INT32_MAX, flagMax: REPLICAS_MAX},
     help: 'Refuse writes (NOREPLICAS) to buckets that have fewer in-sync replicas than this.',
   },
   onStop: {
     names: ['on-stop'],
-    flags: ['on-stop'],
+    flag: 'on-stop',
     value: {kind: 'word', default: 'leave', words: ['leave', 'restart']},
     help: 'What SIGTERM and Ctrl-C mean. leave: hand all buckets to other nodes and leave the cluster. restart: stay a member and move no data.',
   },
   maxAwayMs: {
     names: ['max-away-seconds'],
-    flags: ['max-away'],
+    flag: 'max-away',
     value: {kind: 'milliseconds', default: AWAY_MS},
     help: 'How long the cluster waits for this node when it restarts, before it rebuilds its copies elsewhere.',
   },
@@ -54,13 +53,13 @@ export const AVAILABILITY = {
 export const LIMITS = {
   maxMemoryBytes: {
     names: ['maxmemory'],
-    flags: ['max-memory', 'maxmemory'],
+    flag: 'max-memory',
     value: {kind: 'memory', default: 0},
     help: 'The limit for keys and values: a size such as 2gb, or a share such as 60% of the memory of the container or machine. 0 means no limit.',
   },
   maxMemoryPolicy: {
     names: ['maxmemory-policy'],
-    flags: ['max-memory-policy', 'maxmemory-policy'],
+    flag: 'max-memory-policy',
     value: {
       kind: 'word',
       default: 'noeviction',
@@ -71,19 +70,19 @@ export const LIMITS = {
   },
   maxClients: {
     names: ['maxclients'],
-    flags: ['max-clients'],
+    flag: 'max-clients',
     value: {kind: 'count', default: 10_000, min: 1, max: 4_294_967_295},
     help: 'The most client connections at a time.',
   },
   clientIdleTimeoutS: {
     names: ['timeout'],
-    flags: ['idle-timeout'],
+    flag: 'idle-timeout',
     value: {kind: 'seconds', default: 0},
     help: 'Close a connection that was idle for this long. 0 means never.',
   },
   tcpKeepAliveS: {
     names: ['tcp-keepalive'],
-    flags: ['tcp-keepalive'],
+    flag: 'tcp-keepalive',
     value: {kind: 'seconds', default: TCP_KEEPALIVE_S},
     help: 'Send TCP keepalive probes on a connection that was silent for this long. 0 means never.',
   },

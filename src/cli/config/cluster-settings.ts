@@ -15,8 +15,6 @@ import {nameOfFlag} from '../../settings/names.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const ASK_TIMEOUT_MS = 2_000
-/** The feature level from which a cluster stores settings. */
-const LEVEL = 7
 
 export interface NodeSettings {
   readonly member: MemberState
@@ -97,10 +95,6 @@ export async function changeSettings(
   args: readonly string[],
 ): Promise<NodeSettings[]> {
   const state = await link.state()
-  if ((state.level ?? 1) < LEVEL) {
-    const text = `The cluster is at feature level ${state.level ?? 1}, and stores settings from level ${LEVEL} on.`
-    throw new KvError('E_LEVEL', text, 'When every node runs this version, run `kv cluster upgrade`.')
-  }
   try {
     await link.call(['CLUSTER', 'SETTINGS', verb, ...args])
   } catch (error) {

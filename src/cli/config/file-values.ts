@@ -7,7 +7,6 @@ export interface FlagShape {
   readonly type: 'boolean' | 'option'
   readonly multiple?: boolean
   readonly hidden?: boolean
-  readonly aliases?: readonly string[]
   readonly helpValue?: string | readonly string[]
 }
 

@@ -22,10 +22,10 @@ export function variableOf(flag: string): string {
 /** By flag. An empty variable counts as unset. Errors: E_USAGE. */
 export function readVariables(shapes: FlagShapes, env: NodeJS.ProcessEnv): Map<string, Given> {
   const given = new Map<string, Given>()
-  for (const [flag, {type, multiple, aliases = []}] of Object.entries(shapes)) {
-    const origin = [flag, ...aliases].map(variableOf).find((name) => textOf(env, name) !== '')
-    if (origin === undefined) continue
+  for (const [flag, {type, multiple}] of Object.entries(shapes)) {
+    const origin = variableOf(flag)
     const text = textOf(env, origin)
+    if (text === '') continue
     if (type === 'option') given.set(flag, {values: multiple ? text.split(',') : [text], origin})
     else if (parseSwitch(text) === undefined) throw new KvError('E_USAGE', `${origin} must be yes or no.`)
     else given.set(flag, {values: [parseSwitch(text) ? 'yes' : 'no'], origin})
@@ -41,8 +41,7 @@ function textOf(env: NodeJS.ProcessEnv, name: string): string {
 
 /** A sentence for each variable that looks like a misspelled one of ours. */
 export function misspelledVariables(shapes: FlagShapes, env: NodeJS.ProcessEnv): string[] {
-  const flags = Object.entries(shapes).flatMap(([flag, {aliases = []}]) => [flag, ...aliases])
-  const known = [...flags, 'password', 'node'].map((flag) => variableOf(flag).slice(PREFIX.length))
+  const known = [...Object.keys(shapes), 'password', 'node'].map((flag) => variableOf(flag).slice(PREFIX.length))
   return Object.keys(env).flatMap((variable) => {
     const name = variable.slice(PREFIX.length)
     if (!variable.startsWith(PREFIX) || known.includes(name) || textOf(env, variable) === '') return []

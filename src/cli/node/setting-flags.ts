@@ -7,11 +7,11 @@ import {memoryLimit} from './start-values.ts'
 type Flag = Interfaces.OptionFlag<number> | Interfaces.OptionFlag<string>
 
 export function settingFlags(rows: Readonly<Record<string, SettingRow>>): Record<string, Flag> {
-  return Object.fromEntries(Object.values(rows).map((row) => [row.flags[0], flagOf(row)]))
+  return Object.fromEntries(Object.values(rows).map((row) => [row.flag, flagOf(row)]))
 }
 
-function flagOf({flags: [, ...aliases], value, help}: SettingRow): Flag {
-  const common = {description: help, ...(aliases.length > 0 && {aliases})}
+function flagOf({value, help}: SettingRow): Flag {
+  const common = {description: help}
   if (value.kind === 'word')
     return Flags.string({...common, default: value.default, options: value.flagWords ?? value.words})
   if (value.kind === 'count') {
@@ -26,7 +26,7 @@ function flagOf({flags: [, ...aliases], value, help}: SettingRow): Flag {
 
 /** `parsed` has the flags of all rows. Times are rounded up. Errors: E_USAGE. */
 export function settingOptions(parsed: Readonly<Record<string, unknown>>): SettingValues {
-  return settingValues(({flags: [flag], value: {kind}}) => {
+  return settingValues(({flag, value: {kind}}) => {
     if (kind === 'count' || kind === 'word') return parsed[flag] as number | string
     const text = parsed[flag] as string
     if (kind === 'memory') return memoryLimit(flag, text)
