@@ -36,7 +36,6 @@ const ORDERS = {
     'plain.ts stream-protocol.ts waking.ts',
     'host.ts',
     'outgoing/ proxy-notes.ts read-from-now.ts tunnel-pool.ts',
-    'older/',
     'master/ sender/',
     'spread/',
     'entry/',

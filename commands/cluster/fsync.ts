@@ -6,7 +6,7 @@ import {withCluster} from '../../src/cli/connection/connect.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {requireCluster} from '../../src/tools/cluster/rebalance.ts'
-import {FSYNC_WORDS, requireFsync, setFsync} from '../../src/cli/cluster/fsync.ts'
+import {FSYNC_WORDS, setFsync} from '../../src/cli/cluster/fsync.ts'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 
 export default class ClusterFsync extends BaseCommand {
@@ -41,7 +41,6 @@ export default class ClusterFsync extends BaseCommand {
       requireCluster(state)
       const before = state.fsync ?? 'no'
       if (mode !== undefined) {
-        if (mode !== before) requireFsync(state)
         state = await untilInterrupted((signal) => setFsync({link, mode, timeoutMs, signal}))
       }
       const now = state.fsync ?? 'no'

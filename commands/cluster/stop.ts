@@ -3,7 +3,7 @@ import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
 import {readAccess, withCluster} from '../../src/cli/connection/connect.ts'
 import {addressOf} from '../../src/tools/cluster/cluster-state.ts'
-import {requireClusterStop, stopCluster, stopNotes} from '../../src/cli/cluster/stop.ts'
+import {stopCluster, stopNotes} from '../../src/cli/cluster/stop.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {confirmOnTerminal} from '../../src/cli/input/confirm.ts'
@@ -31,7 +31,6 @@ export default class ClusterStop extends BaseCommand {
     const {flags} = await this.parse(ClusterStop)
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout)
     const state = await withCluster(flags, (link) => link.state())
-    requireClusterStop(state)
     await confirmOnTerminal(flags.yes, `This stops ${counted(state.members.length, 'node')}, and all service.`)
     const progress = new Progress()
     const result = await stopCluster(state, readAccess(flags), timeoutMs, (running) => {

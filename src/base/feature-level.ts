@@ -45,6 +45,8 @@ import {assert} from './assert.ts'
 
 /** The level of any node, file or message that names no level. */
 export const LEVEL_FIRST = 1
+/** The lowest level that this kv serves at. */
+export const LEVEL_OLDEST = 9
 /** The highest level that this kv can work at. */
 export const FEATURE_LEVEL = 10
 /** The one gate for all that version 0.10 adds to entries, records and messages. */
@@ -52,23 +54,18 @@ export const LEVEL_10 = 10
 
 /** From this level on, records of PARTS are written (record/op.ts). */
 export const LEVEL_PACKED_PARTS = 7
-/** From this level on, every node restores Redis' payloads, and takes what `kv import` sends. */
-export const LEVEL_RDB = 7
 /** From this level on, entry nodes send batches (protocol/batch-header.ts), and masters write RECEIPT records. */
 export const LEVEL_RECEIPTS = 8
-/** From this level on, masters report blocked requests and published messages, and all nodes number their messages. */
-export const LEVEL_NOTICES = 9
 /** From this level on, a snapshot can say that its bucket has lost receipts (record/receipt.ts). */
 export const LEVEL_RECEIPT_LOSSES = 9
 /** From this level on, if all nodes leave, the data goes to one whose disk works (core/cluster/map/map-state.ts). */
 export const LEVEL_LAST_DISK = 9
-/** From this level on, ACL LOG on the standalone port covers all nodes. */
-export const LEVEL_MERGED_DENIALS = 9
 
-/** From this level on, a key can be a JSON document or a Bloom filter. */
-export const LEVEL_MODULE_TYPES = 9
 /** From this level on, the catalog can have search indexes. */
 export const LEVEL_SEARCH = 9
+
+export const LEVEL_RDB = 7
+export const LEVEL_MODULE_TYPES = 9
 
 const RANDOM_DIGITS = 16
 const LEVEL_DIGITS = 4

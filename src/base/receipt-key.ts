@@ -1,7 +1,7 @@
 /**
  * The name of a receipt key: `kv:receipt:{<tag>}<process>:<session>`. So it is in its database's bucket but not in the
- * database. Nodes write such keys below feature level 8 (core/routing/older/receipt-keys.ts), and a migration keeps its
- * marks in them. Only this exact shape is reserved; a client's own `kv:receipt:{7}order` is an ordinary key.
+ * database. Files of kv 0.7 and older may have such keys, and a migration keeps its marks in
+ * them. Only this exact shape is reserved; a client's own `kv:receipt:{7}order` is an ordinary key.
  */
 import {tagPrefix} from './database-tag.ts'
 

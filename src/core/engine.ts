@@ -34,7 +34,6 @@ import {FencedRequests} from './execution/running/fenced-requests.ts'
 import {Blocking} from './execution/waiting/blocking.ts'
 import {Databases} from './execution/database/databases.ts'
 import {Locality} from './execution/database/locality.ts'
-import {RECEIPT_KEYS, trimReceipts} from './routing/older/receipt-keys.ts'
 import {leaveDatabase} from './execution/admission/enter-database.ts'
 import {Effects} from './storage/changes/effects.ts'
 import {isOutOfMemory} from './storage/changes/not-applied.ts'
@@ -94,7 +93,6 @@ import {Search} from './execution/search/search.ts'
 
 const FIRST_STEP_BUDGET = 1000
 /** Ticks between two scans for old receipt keys: about five seconds. */
-const TRIM_TICKS = 50
 /** The byte '-', with which every error reply begins. */
 const MINUS = 45
 /** The fraction of the remaining budget that one kind of background work may use. */
@@ -144,7 +142,6 @@ export class Engine {
   readonly databases = new Databases()
   readonly tagUsage: TagUsage = new TagUsage(this)
   readonly following = new Following()
-  readonly receiptKeys = RECEIPT_KEYS
   readonly databaseSizes: DatabaseSizes = new DatabaseSizes(this)
   readonly sentinel: SentinelWatch
   readonly pause = new Pause()
@@ -193,7 +190,6 @@ export class Engine {
   readonly #locality = new Locality(this.databases)
   #scripting: Scripting<Context> | null = null
   #sentinelTable: CommandTable | null = null
-  #ticks = 0
 
   constructor(options: EngineOptions, host: Host) {
     this.nodeId = options.nodeId
@@ -341,8 +337,7 @@ export class Engine {
     if (command === null) rejectUnknown(context)
     else if (admit(context, command)) {
       if (session.batch !== null) session.batch.run(context, this.#runAdmitted)
-      else if (session.attempt === null) this.#run(context, context.command)
-      else this.receiptKeys.run(context, session.attempt, this.#runAdmitted)
+      else this.#run(context, context.command)
     }
     if (session.tracking !== null) this.#endTracked(context, command)
   }
@@ -421,7 +416,6 @@ export class Engine {
     // Requests that wait at a fence are among the paused ones, and try again at each tick.
     if (this.pause.tick(unixMs) || !this.pause.isOn) this.parking.wakePaused()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
-    if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
     this.keyspace.receipts.tick(unixMs)
     this.faults.damaged.tick()
     this.defrag.tick()

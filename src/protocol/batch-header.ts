@@ -53,7 +53,7 @@ export class BatchHeader {
   writeEnd = 0
   /** Requests before this position may have killed their masters. They are answered from the receipt or refused. */
   spentEnd = 0
-  /** The master may run those requests if it knows that they killed no two masters. A node of 0.8 ignores this. */
+  /** The master may run those requests if it knows that they killed no two masters. */
   mayRunOnceMore = false
   /** How long a blocking request has waited at other masters. With `mayRunOnceMore`, the age of the spent requests. */
   waitedMs = 0

@@ -1,13 +1,13 @@
 /**
  * KVBATCH, with which a sender outside the cluster has its requests run once: `kv proxy` and the client library
- * (client/routing/sent-batch.ts). Both client ports have it. A node before 0.8 would refuse the header and run the
+ * (client/routing/sent-batch.ts). Both client ports have it. Another server would refuse the header and run the
  * requests behind it, so a sender asks HELLO first, on every connection.
  *
  *   KVBATCH HELLO          `+<state> <stamp> <error or close>`; see `Hello`. It needs no login, and a node that is
  *                          loading or has no cluster map answers LOADING
  *   KVBATCH NODES          an array with `[id, host, standalone port, state, [databases that it is master of]]` for
  *                          each node; see `NodeState`
- *   KVBATCH NODES BUCKETS  since 0.9: each row ends with the ranges of the buckets that the node is master of
+ *   KVBATCH NODES BUCKETS  each row ends with the ranges of the buckets that the node is master of
  *   KVBATCH RUN <header>   no reply, also inside MULTI. The next `end - first` requests are the batch (batch-header.ts)
  *
  * The node ignores the header's `database` and `bucket`. On the cluster port it ignores `tag` too, and takes the bucket
@@ -34,11 +34,8 @@ export const ERR_SPENT = 'CLUSTERDOWN The request may be what took its masters d
 export type OnUnknownOutcome = 'error' | 'close'
 
 export interface Hello {
-  /**
-   * `older`: the cluster is below feature level 8. `passing`: requests go to the old server of a migration. Only `on`
-   * allows batches.
-   */
-  readonly state: 'on' | 'older' | 'passing'
+  /** `passing`: requests go to the old server of a migration. Only `on` allows batches. */
+  readonly state: 'on' | 'passing'
   /** The stamp for batches that begin on this connection, until a `HandBack` brings a new one. */
   readonly stamp: number
   /** The cluster's setting. */
@@ -90,11 +87,11 @@ export function helloText({state, stamp, onUnknownOutcome}: Hello): string {
   return `${state} ${stamp} ${onUnknownOutcome}`
 }
 
-/** `text` is the content of the simple string reply. A state that a later version adds counts as `older`. */
+/** `text` is the content of the simple string reply. A state that a later version adds allows no batches either. */
 export function parseHello(text: string): Hello {
   const [state, stamp, onUnknownOutcome] = text.split(' ')
   return {
-    state: state === 'on' || state === 'passing' ? state : 'older',
+    state: state === 'on' ? 'on' : 'passing',
     stamp: Number(stamp) || 0,
     onUnknownOutcome: onUnknownOutcome === 'close' ? 'close' : 'error',
   }

@@ -103,8 +103,8 @@ function isLaneState({node, database, protocol, name, isNoTouch, user, password}
 /** `resumed`: the connection has the login of the previous one. `open`: it needs no login. `locked`: it needs one. */
 export type Entry = 'resumed' | 'open' | 'locked'
 
-/** `gap`: the node lacks messages after the cursor. `unsure`: older nodes may have sent messages without numbers. */
-export type Replay = 'complete' | 'gap' | 'unsure'
+/** `gap`: the node lacks messages after the cursor. */
+export type Replay = 'complete' | 'gap'
 
 export type NoticeKind = 'blocked' | 'paused' | 'closed' | 'goodbye' | 'at' | 'proof' | 'next' | 'gap'
 

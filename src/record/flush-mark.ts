@@ -11,8 +11,6 @@ import {Change} from './change.ts'
 import {RECORD_HEAD_BYTES} from './layout.ts'
 import {OP_DELETE} from './op.ts'
 
-export const LEVEL_FLUSH_MARKS = 9
-
 export function isFlushId(text: string): boolean {
   return /^[0-9a-f]{16}$/.test(text)
 }

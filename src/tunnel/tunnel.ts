@@ -27,7 +27,7 @@ const CLOSE = 3
 const RECALL = 4
 /** Flow control, and also the heartbeat. The stream field holds the data bytes consumed since the last CREDIT. */
 const CREDIT = 5
-/** From feature level 9 on: a stream's reader stops or resumes, or its writer has ended. */
+/** A stream's reader stops or resumes, or its writer has ended. */
 const SIGNALS = {pause: 6, resume: 7, end: 8} satisfies Record<Signal, number>
 
 const HEAD_BYTES = 8

@@ -4,17 +4,11 @@
  *
  * @module-tag release
  */
-import {setImmediate as nextTurn} from 'node:timers/promises'
 import {afterEach, expect, test} from 'vitest'
 import {DATABASE_PATIENCE_MS} from '../../src/constants.ts'
 import {ProcessCluster} from '../e2e/support/processes.ts'
-import {VersionedNode, unpackProgram} from '../released/program.ts'
-import {run} from '../support/child.ts'
-import {REPO_ROOT} from '../support/paths.ts'
-import {freePort} from '../support/ports.ts'
 import {rssBytes} from '../support/process-memory.ts'
 import {encodeCommand, withConnection, type RawConnection} from '../support/raw-connection.ts'
-import {tempDir} from '../support/temp.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 import {CountingLoad, ProxyProcess, masterOf, pipeline, startNodes} from './proxy-process.ts'
 
@@ -124,46 +118,4 @@ test('a client whose password has changed between two attempts is closed, and no
   client.write(encodeCommand(['INCR', 'n']))
   expect(await client.untilClosed(30_000)).toHaveLength(0)
   expect(await pipeline(admin, 'GET n')).toEqual(['1'])
-})
-
-test('behind a cluster of 0.7 nothing runs twice, and batches begin after its upgrade', LONG, async () => {
-  const [then, now] = [unpackProgram('0.7.0'), `${REPO_ROOT}bin/kv`]
-  const cluster = kept(new ProcessCluster())
-  const nodes: VersionedNode[] = []
-  for (let i = 0; i < 3; i++) {
-    const command = ['node', 'start', '--data-dir', tempDir().path, '--standalone-port', `${await freePort()}`]
-    nodes.push(new VersionedNode(await freePort(), then, command))
-    await cluster.adopt(nodes[i]!)
-  }
-  await cluster.settled(2)
-  const proxy = await proxyBefore(cluster)
-  let isStopping = false
-  const count = async (key: string): Promise<void> => {
-    const client = await proxy.client()
-    for (let last = 0, unknown = 0; !isStopping; await nextTurn()) {
-      client.write(encodeCommand(['INCR', key]))
-      const reply = (await client.reply(30_000)).toString()
-      if (reply.startsWith('-ERR outcome unknown')) unknown++
-      else {
-        expect(Number(reply.slice(1)) - last, reply).toBeOneOf(Array.from({length: unknown + 1}, (_, i) => i + 1))
-        ;[last, unknown] = [Number(reply.slice(1)), 0]
-      }
-    }
-  }
-  const counting = Promise.all(['a', 'b', 'c', 'd', 'e', 'f'].map(count))
-  await nodes[0]!.kill()
-  await nodes[0]!.start(cluster.ports)
-  await cluster.settled(2)
-  for (const node of nodes) {
-    await node.restartAs(now, cluster.ports)
-    await cluster.settled(2)
-  }
-  expect((await run(now, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${nodes[0]!.port}`])).exit).toBe(0)
-  await waitFor('batches are on', async () => (await proxy.metric('kv_proxy_batches_enabled')) === 1)
-  isStopping = true
-  await counting
-  const load = await CountingLoad.start(proxy, 'load', [])
-  await (await masterOf(cluster, 0)).kill()
-  await load.progress()
-  await load.stop()
 })

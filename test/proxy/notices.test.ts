@@ -118,15 +118,18 @@ describe('publishers', () => {
     expect(rig.node.got()).toEqual(['MULTI', 'PUBLISH c m', 'KVBATCH MESSAGE t2 2 t2 1', 'EXEC'])
   })
 
-  test.each(['connected', 'attached'] as const)('older nodes get no repeat, and the client no error: %s', (kind) => {
-    const rig = Rig[kind]()
-    rig.send('PUBLISH c m', 'GET a')
-    rig.setStatus({hasNotices: false})
-    rig.node.die()
-    rig.node.greet()
-    expect(rig.node.greet()).not.toContain('PUBLISH c m')
-    expect(rig.read()).toBe(':0|+OK')
-  })
+  test.each(['connected', 'attached'] as const)(
+    'a node without notices gets no repeat, and the client an error: %s',
+    (kind) => {
+      const rig = Rig[kind]()
+      rig.send('PUBLISH c m', 'GET a')
+      rig.setStatus({hasNotices: false})
+      rig.node.die()
+      rig.node.greet()
+      expect(rig.node.greet()).not.toContain('PUBLISH c m')
+      expect(rig.read()).toMatch(/^-ERR outcome unknown.*\|\+OK$/)
+    },
+  )
 
   test('without any node a publisher is closed, as when Redis is down', () => {
     const rig = Rig.attached()
@@ -178,7 +181,7 @@ describe('subscribers', () => {
 
   test.each([
     ['close', 'complete', false],
-    ['close', 'unsure', true],
+    ['close', 'gap', true],
     ['resubscribe', 'gap', true],
   ] as const)(
     'in a planned stop with the policy %s, a replay that is %s closes: %s',
@@ -187,7 +190,7 @@ describe('subscribers', () => {
       rig.node.say(notice('at 1:15,2:25'), notice('goodbye'))
       expect(rig.node.got().at(-1)).toMatch(/^KVBATCH REPLAY 1:15,2:25 /)
       rig.node.say(HELLO, '+open', SUBSCRIBED, `+${replay}`)
-      expect([rig.read(), rig.isClosed, rig.counts.gaps]).toEqual(['', closes, Number(replay === 'unsure')])
+      expect([rig.read(), rig.isClosed, rig.counts.gaps]).toEqual(['', closes, 0])
     },
   )
 

@@ -164,7 +164,7 @@ export class Rig implements SessionHost {
     this.session = new Session(this, this.client)
   }
 
-  /** A rig whose client has sent PING and got its reply. Its nodes send no notices, like those of 0.8. */
+  /** A rig whose client has sent PING and got its reply. Its nodes have not been probed yet, so it expects no notices. */
   static connected(policy: Partial<Policy> = {}, hello?: string): Rig {
     return new Rig(policy).#ping(hello)
   }

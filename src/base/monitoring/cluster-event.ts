@@ -80,8 +80,8 @@ export interface HistoryEvent extends TimedEvent {
 /** The reply to CLUSTER EVENTS. */
 export interface HistoryPage {
   readonly clusterId: string
-  /** False: the cluster's feature level has no history. */
-  readonly isKept: boolean
+  /** The commands of 0.9 read no page without this. */
+  readonly isKept: true
   /** False: the node has no lease, so it may lack the newest events. */
   readonly isCurrent: boolean
   /** In the order of their ids. */

@@ -1,5 +1,4 @@
 /** Shows and changes a cluster's fsync mode. */
-import {KvError} from '../../errors.ts'
 import {untilState} from '../../tools/cluster/wait.ts'
 import {askMembers} from '../../tools/cluster/witnesses.ts'
 import {listNodes} from '../node/info-fields.ts'
@@ -7,9 +6,6 @@ import {memberName} from '../../tools/cluster/cluster-state.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 import type {ClusterState} from '../../tools/cluster/cluster-state.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
-
-/** The first feature level with fsync modes. */
-const LEVEL = 3
 
 export const FSYNC_WORDS: Readonly<Record<FsyncMode, string>> = {
   always: 'a change is acknowledged when it is on the disk of every copy',
@@ -22,16 +18,6 @@ export interface FsyncOptions {
   readonly mode: FsyncMode
   readonly timeoutMs: number
   readonly signal: AbortSignal
-}
-
-/** Errors: E_LEVEL. */
-export function requireFsync({level = 1}: ClusterState): void {
-  if (level >= LEVEL) return
-  throw new KvError(
-    'E_LEVEL',
-    `The cluster is at feature level ${level}, and its nodes keep nothing on disk before level ${LEVEL}.`,
-    'When every node runs this version: kv cluster upgrade',
-  )
 }
 
 /**

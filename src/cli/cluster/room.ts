@@ -1,6 +1,6 @@
 /**
- * Asks a node whether the cluster has the memory for a move, or for the loss of a node. If the node does not support
- * the request, as in kv 0.7, the check passes.
+ * Asks a node whether the cluster has the memory for a move, or for the loss of a node. If the node refuses the
+ * question, as for a user without the permission, the check passes.
  */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {ReplyError} from '../../client/errors.ts'

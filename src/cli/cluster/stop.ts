@@ -7,7 +7,7 @@ import {NoAnswer} from '../../client/connection/socket.ts'
 import {CLIENT_CONNECT_TIMEOUT_MS} from '../../client/limits.ts'
 import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
-import {LEVEL_PLANNED_STOPS, POLL_INTERVAL_MS, portClosed, requestShutdown} from '../node/shutdown-request.ts'
+import {POLL_INTERVAL_MS, portClosed, requestShutdown} from '../node/shutdown-request.ts'
 import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Departure} from '../../node/cluster/planned-stop.ts'
@@ -20,13 +20,6 @@ export interface ClusterStopResult {
   readonly down: readonly MemberState[]
   /** Members that may still be running, each with the reason. */
   readonly unconfirmed: readonly {readonly member: MemberState; readonly why: string}[]
-}
-
-/** Errors: E_REFUSED if the cluster cannot stop in place. */
-export function requireClusterStop({level = 1, product}: ClusterState): void {
-  if (!product && level >= LEVEL_PLANNED_STOPS) return
-  const text = `The cluster is at feature level ${level}, and kv cluster stop needs ${LEVEL_PLANNED_STOPS}.`
-  throw new KvError('E_REFUSED', text, `Run \`kv cluster upgrade\` first. Or: ${IN_TURN}`)
 }
 
 /** Errors: E_REFUSED or E_REPLY if no node stops, and E_TIMEOUT. */

@@ -104,7 +104,6 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
     /^NOPERM/,
     'Name a user with that permission: --user NAME. If there is none, start one node with --rescue-password-file FILE.',
   ],
-  [/unknown command/, 'That node is older than kv 0.6: upgrade all nodes, then `kv cluster upgrade`.'],
   [/Unknown command or category/, 'See `kv exec ACL CAT` and `kv exec COMMAND LIST`.'],
   [/Syntax error/, 'See `kv user set --help`.'],
 ]

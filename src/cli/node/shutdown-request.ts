@@ -13,9 +13,6 @@ import type {Connection} from '../../client/connection/connection.ts'
 import type {Departure} from '../../node/cluster/planned-stop.ts'
 
 export const POLL_INTERVAL_MS = 100
-/** Nodes that support this feature level know SHUTDOWN's options RESTART, CLUSTER and REPORT. */
-export const LEVEL_PLANNED_STOPS = 8
-export const LEVEL_RESPAWN = 9
 const REFUSED = 'REFUSED '
 
 /**

@@ -2,14 +2,13 @@
  * Stops a node remotely. It checks what would be lost, sends SHUTDOWN, and waits until the node's data dir is free. A
  * node that can hand its buckets to others writes no savefile.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
 import {parseState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {keysOf, nodeFigures, parseFigures, type Figures} from './info-fields.ts'
-import {LEVEL_PLANNED_STOPS, LEVEL_RESPAWN, POLL_INTERVAL_MS, portClosed, requestShutdown} from './shutdown-request.ts'
+import {portClosed, requestShutdown} from './shutdown-request.ts'
 import {watchStop} from './stop-progress.ts'
 import {checkRoomToStop} from './stop-room.ts'
 import {formatCount} from '../../tools/text/units.ts'
@@ -55,8 +54,6 @@ interface Others {
   readonly receivers: number
   /** Cores that stop with it. */
   readonly siblings: readonly Address[]
-  /** The feature level that the node supports. */
-  readonly level: number
   readonly isLogNode: boolean
 }
 
@@ -83,33 +80,18 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     let departure: Departure | null
     const endWatch = watchStop(options)
     try {
-      // A node of kv 0.6 would not wait for its log by itself.
-      while (receivers === 0 && isLogged && !options.isForced && (await isLogBehind(connection))) {
-        if (performance.now() - startedMs > timeoutMs) throw stillLogging(address)
-        await sleep(POLL_INTERVAL_MS)
-      }
       departure = await shutDown(connection, others, options)
       for (const one of options.wantsRespawn ? [] : [address, ...siblings]) await portClosed(one, startedMs + timeoutMs)
     } finally {
       endWatch()
     }
     const outcome = (others.isLogNode ? null : departure?.path) ?? (receivers > 0 ? 'left' : 'in-place')
-    const tooOld = options.isRestart && others.level < LEVEL_PLANNED_STOPS ? 'the node is older than kv 0.8' : null
     const elapsedMs = Math.round(performance.now() - startedMs)
     const left = outcome === 'left' ? {receivers, lacksRoom} : {receivers: 0, lacksRoom: false}
-    return {keys, ...left, saveFile, elapsedMs, outcome, note: departure?.note ?? tooOld}
+    return {keys, ...left, saveFile, elapsedMs, outcome, note: departure?.note ?? null}
   } finally {
     connection.close()
   }
-}
-
-async function isLogBehind(connection: Connection): Promise<boolean> {
-  return parseFigures(replyText(await connection.call(['INFO', 'persistence'])) ?? '').get('kv_aof_complete') === '0'
-}
-
-function stillLogging(address: Address): KvError {
-  const text = `${formatAddress(address)} is still writing its data to its journal, and was not asked to stop.`
-  return new KvError('E_TIMEOUT', text, 'Run this again, or give it longer with --timeout.')
 }
 
 /** Adds a hint to a connection error, because the usual cause is that the node has already stopped. */
@@ -125,8 +107,7 @@ function explainAbsence(error: unknown): never {
 async function shutDown(connection: Connection, others: Others, options: StopOptions): Promise<Departure | null> {
   const {address, access, timeoutMs, isRestart, isForced} = options
   const restart = isRestart ? ['RESTART', ...(isForced ? ['FORCE'] : [])] : []
-  const respawn = options.wantsRespawn && others.level >= LEVEL_RESPAWN ? ['RESPAWN'] : []
-  const words = others.level >= LEVEL_PLANNED_STOPS ? [...restart, ...respawn, 'REPORT'] : []
+  const words = [...restart, ...(options.wantsRespawn ? ['RESPAWN'] : []), 'REPORT']
   const connect = (core: Address): Promise<Connection[]> =>
     Connection.connect(core, {...access, replyTimeoutMs: timeoutMs}).then(
       (one) => [one],
@@ -158,7 +139,7 @@ function lossRefusal(address: Address, keys: number, figures: Figures): KvError 
 }
 
 function othersOf(reply: Reply, address: Address): Others {
-  if (isError(reply)) return {receivers: 0, siblings: [], level: 0, isLogNode: false}
+  if (isError(reply)) return {receivers: 0, siblings: [], isLogNode: false}
   const {members, self} = parseState(replyText(reply) ?? '', address)
   const own = members.find(({id}) => id === self)
   const others = members.filter((member) => member !== own && !member.isDown)
@@ -169,7 +150,6 @@ function othersOf(reply: Reply, address: Address): Others {
   return {
     receivers,
     siblings,
-    level: own?.level ?? 0,
     isLogNode: own?.log !== undefined,
   }
 }

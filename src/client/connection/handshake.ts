@@ -31,7 +31,7 @@ type Send = (args: readonly Argument[]) => Promise<Reply>
 export async function shakeHands(send: Send, options: HandshakeOptions): Promise<2 | 3> {
   const hello = await greet(send, options)
   if (options.db !== undefined)
-    await Promise.all([saysGoodbye(hello) && send(['CLIENT', 'CAPA', GOODBYE]), select(send, options.db)])
+    await Promise.all([isKv(hello) && send(['CLIENT', 'CAPA', GOODBYE]), select(send, options.db)])
   return hello === null ? 2 : 3
 }
 
@@ -43,13 +43,9 @@ export function handshakeError(error: unknown, address: Address): unknown {
   return error
 }
 
-/**
- * True if the server is kv 0.8 or later, and so knows CLIENT CAPA for GOODBYE. An older kv would log that request as a
- * denial for a restricted user.
- */
-function saysGoodbye(hello: Reply): boolean {
-  const version = replyText(replyEntries(hello)?.find(([name]) => replyText(name) === 'kv_version')?.[1])
-  return version !== undefined && !/^0\.[1-7]\./.test(version)
+/** Redis and Valkey do not know the capability GOODBYE. */
+function isKv(hello: Reply): boolean {
+  return replyEntries(hello)?.some(([name]) => replyText(name) === 'kv_version') ?? false
 }
 
 async function select(send: Send, db: number): Promise<void> {

@@ -59,7 +59,7 @@ export class Sender {
   }
 }
 
-/** True if writes go to this connection without a batch header, as they do to a node before 0.8. */
+/** True if writes go to this connection without a batch header, as they do to Redis. */
 export function lacksBatches({batches}: Connection): boolean {
   if (batches.state === 'on') return false
   batches.askAgain()

@@ -238,8 +238,7 @@ export class Topology {
 
   #takePush(push: Push): void {
     const moves = parseMigrated(push)
-    // A standalone port of kv 0.7 sends them too, and they name cluster ports.
-    if (!moves || moves.length === 0 || this.isStandalone) return
+    if (!moves || moves.length === 0) return
     this.#use(moves.reduce((map, {to, buckets}) => map.withOwnerOf(buckets, to), this.#map))
   }
 

@@ -29,7 +29,6 @@ import {CutOffWatch} from './cut-off.ts'
 import {genesisOf, type Founding} from './map/bootstrap.ts'
 import {CatalogDuty} from './catalog/catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './map/cluster-map.ts'
-import {LEVEL_SHORT_LEASE} from './map/lease-terms.ts'
 import {ClusterMemory} from './memory/cluster-memory.ts'
 import {Leader} from './membership/leader.ts'
 import {OlderPeers} from './membership/older-peers.ts'
@@ -282,7 +281,7 @@ export class Cluster {
   /** Called when the connection to this incarnation broke abruptly and its port has refused a new one. */
   refused(id: string, incarnation: string, now: number): void {
     this.#advance(now)
-    if (this.isGone || this.map.level < LEVEL_SHORT_LEASE || this.links.connectedTo(id) !== null) return
+    if (this.isGone || this.links.connectedTo(id) !== null) return
     this.stalls.refused(incarnation, this.#now)
     this.raft.suspect(id, this.#now)
   }

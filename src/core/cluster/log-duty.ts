@@ -65,7 +65,6 @@ export class LogDuty {
   }
 
   tick(now: number): void {
-    this.#c.recorder.level = this.#c.map().level
     const {id: node, incarnation} = this.#c.self
     const member = this.#c.map().member(node)
     const isIdle = member?.incarnation !== incarnation || member.log !== 'sync' || member.isDown || member.isLeaving

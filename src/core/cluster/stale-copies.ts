@@ -10,6 +10,7 @@
  * it only in its log. That log can have more than fits the memory limit. A node that has loaded so much gives up the
  * stale copies of served buckets before it evicts a key or refuses a write.
  */
+import {LEVEL_OLDEST} from '../../base/feature-level.ts'
 import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
 import {COPY_STALE} from './replication/copy-state.ts'
 import {NO_NODE} from './map/layout.ts'
@@ -17,8 +18,6 @@ import type {Replica} from './replication/replica.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {Absence} from './map/member.ts'
 
-/** Stale copies need this feature level, because older tools would mistake one in a log for the current copy. */
-const LEVEL_STALE = 8
 /** A node that has loaded more than its memory limit discards this many needed stale copies at a time. */
 const GIVEN_UP_MAX = 32
 
@@ -63,7 +62,7 @@ export class StaleCopies {
   mapChanged(): void {
     const {replica} = this.#c
     const {level, isBalancing} = this.#c.map()
-    replica.keepsStale = level >= LEVEL_STALE
+    replica.keepsStale = level >= LEVEL_OLDEST
     this.#maySpare = true
     this.#loadedBytes ??= this.#c.memory.usedBytes
     if (this.#c.selfIndex() === NO_NODE) return
@@ -105,7 +104,7 @@ export class StaleCopies {
 
   #isNeeded(bucket: number): boolean {
     const map = this.#c.map()
-    if (map.level < LEVEL_STALE || map.syncMode === 'no') return false
+    if (map.level < LEVEL_OLDEST || map.syncMode === 'no') return false
     return map.copyCount(bucket) <= map.replicas || this.#awaitedBuckets(map).has(bucket)
   }
 

@@ -17,7 +17,7 @@ import type {Keyspace} from '../storage/keyspace/keyspace.ts'
 import type {Types} from '../storage/types/registry.ts'
 import {OP_DELETE} from '../../record/op.ts'
 import type {Change} from '../../record/codec.ts'
-import type {Attempt, Session} from './session/session.ts'
+import type {Session} from './session/session.ts'
 import type {CommandTable} from './command/command-table.ts'
 import {IS_WRITE, type Command} from './command/command.ts'
 import {parseInt64, parseSafeInteger} from '../../base/numbers.ts'
@@ -57,19 +57,6 @@ export const WAITING = 2
  */
 export const ELSEWHERE = 3
 
-/** Lets a master run a request from an older entry node only once. routing/older/receipt-keys.ts implements it. */
-export interface ReceiptKeys {
-  /**
-   * Returns false if the request must not run now: it was answered from its receipt, must wait, or must go to another
-   * node.
-   */
-  admit(c: Context, attempt: Attempt): boolean
-  /** Runs the request, and writes its receipt. */
-  run(c: Context, attempt: Attempt, run: () => void): void
-  /** Writes the receipt of a hold. `reply` is null if the reply is too large to be sent. */
-  write(c: Context, attempt: Attempt, reply: readonly Buffer[] | null): void
-}
-
 /** The engine's full interface for commands. ports.ts has the narrower ones. */
 export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   minReplicas: number
@@ -80,7 +67,6 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   readonly databaseSizes: DatabaseSizes
   readonly restrictions: Restrictions
   readonly following: Following
-  readonly receiptKeys: ReceiptKeys
   /** The commands of the session's port. */
   tableOf(session: Session): CommandTable
   runInScript(context: Context, command: Command): void

@@ -10,7 +10,7 @@
  *
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */
-import {LEVEL_10, LEVEL_NOTICES, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
+import {LEVEL_10} from '../../base/feature-level.ts'
 import {RetrySessions} from '../../protocol/retry-sessions.ts'
 import {requestOf} from '../../resp/request.ts'
 import {awaitAllDeliveries} from '../execution/cluster-wide/delivery.ts'
@@ -63,7 +63,6 @@ const ASKS_NO_WRITE = new Set(['DBSIZES', 'DBCOUNT', 'DBSCAN', 'WAIT', 'WAITAOF'
 
 export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly engine: ForwardingEngine
-  readonly name: string
   readonly loop: EventLoop
   readonly retrySessions: RetrySessions
   readonly stamps = new Stamps()
@@ -84,7 +83,6 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
 
   constructor(engine: ForwardingEngine, host: ForwardingHost) {
     this.engine = engine
-    this.name = host.name
     this.loop = host.loop
     this.#host = host
     this.retrySessions = new RetrySessions(host.name, 'node')
@@ -133,13 +131,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   }
 
   get sendsBatches(): boolean {
-    const {cluster, roles} = this.engine
-    return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_RECEIPTS)
-  }
-
-  get getsNotices(): boolean {
-    const {cluster, roles} = this.engine
-    return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_NOTICES)
+    return !this.engine.roles.isPassing
   }
 
   get reportsPauses(): boolean {
@@ -148,7 +140,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
 
   get laneDatabase(): number | null {
     const {databases} = this.engine
-    if (!this.getsNotices || !isLive(databases.spread) || notifiesOfWrites(this.engine)) return null
+    if (!this.sendsBatches || !isLive(databases.spread) || notifiesOfWrites(this.engine)) return null
     return databases.indexOf(SPREAD_TAG)
   }
 
@@ -260,7 +252,6 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
       this.#host.log.warn({database, error: text.slice(1)}, 'cannot put back what was popped for a disconnected client')
     })
     sender.session.name = PUT_BACK_NAME
-    sender.older.receiptIn = this.engine.databases.of(database)
   }
 
   ask(

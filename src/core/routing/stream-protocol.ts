@@ -7,7 +7,6 @@
  *
  * tunnel/lane-header.ts has one more control request.
  */
-import type {Attempt} from '../execution/session/session.ts'
 import type {TrackingOptions} from '../execution/session/tracking-state.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Request} from '../../resp/request.ts'
@@ -17,7 +16,7 @@ export const CONTROL_STATE = 's'
 /** Ends the session's watches. Gets no reply. */
 export const CONTROL_UNWATCH = 'u'
 /**
- * Begins a batch, from feature level 8 on. Carries a batch header (protocol/batch-header.ts); without a header it ends
+ * Begins a batch. Carries a batch header (protocol/batch-header.ts); without a header it ends
  * the current batch early. Gets no reply.
  */
 export const CONTROL_BATCH = 'b'
@@ -26,11 +25,6 @@ export const CONTROL_BATCH = 'b'
  * buckets. Gets no reply.
  */
 export const CONTROL_POSITION = 'p'
-/**
- * Used only without batches. It replaces a write that must not be repeated, so that the error `outcome unknown` comes
- * at that write's place among the replies.
- */
-export const CONTROL_UNKNOWN = '?'
 
 /**
  * The master did not execute the next request, and will execute no further one in this stream. In a batch, the note
@@ -52,11 +46,10 @@ export const NOTE_REPHRASED = 6
  * The stream stays open.
  */
 export const NOTE_SPLIT = 7
-/** The request has found no data, and is blocked on a key. Entry nodes of 0.8 ignore this note. */
+/** The request has found no data, and is blocked on a key. */
 export const NOTE_BLOCKED = 8
 /**
- * Precedes the reply to a request that has published a message, and carries the master's index in decimal. Entry nodes
- * of 0.8 ignore this note too.
+ * Precedes the reply to a request that has published a message, and carries the master's index in decimal.
  */
 export const NOTE_PUBLISHED = 9
 /** CLIENT PAUSE holds the next request. Sent from feature level 10 on. */
@@ -67,8 +60,8 @@ export interface SessionState {
   readonly database: number
   readonly proto: 2 | 3
   readonly name: string
-  /** The id that CLIENT ID reports. Entry nodes of 0.6 do not send it. */
-  readonly id?: number
+  /** The id that CLIENT ID reports. */
+  readonly id: number
   /** Absent for the user `default`. */
   readonly user?: string
   readonly isNoTouch: boolean
@@ -76,12 +69,8 @@ export interface SessionState {
   readonly tracking: TrackingOptions | null
   /** True if CLIENT CACHING applies to the next request. */
   readonly isExcepted: boolean
-  readonly attempt: Attempt | null
-  /**
-   * The entry node has the replies up to this request number, so the master may delete their receipts. Masters of 0.6
-   * ignore this field.
-   */
-  readonly received?: number
+  /** A master of 0.9 refuses a state without this field. */
+  readonly attempt: null
 }
 
 export function controlRequest(kind: string, text = ''): Buffer {

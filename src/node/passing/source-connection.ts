@@ -113,7 +113,7 @@ export class SourceConnection implements StreamReader, ReplySink {
   }
 
   get #hasRequests(): boolean {
-    return this.#queue.some(([name, kind]) => name!.length > 0 || kind!.toString() === talk.CONTROL_UNKNOWN)
+    return this.#queue.some(([name]) => name!.length > 0)
   }
 
   async #connect(): Promise<void> {
@@ -188,8 +188,6 @@ export class SourceConnection implements StreamReader, ReplySink {
   #control(kind: string, text: Buffer): boolean {
     if (kind === talk.CONTROL_STATE) this.#wanted = JSON.parse(text.toString()) as talk.SessionState
     else if (kind === talk.CONTROL_UNWATCH) this.#ask(['UNWATCH'])
-    else if (this.isWaiting) return false
-    else this.#stream.send(UNKNOWN_REPLY)
     return true
   }
 

@@ -11,7 +11,6 @@
  */
 import {readlinkSync} from 'node:fs'
 import {Worker} from 'node:worker_threads'
-import {LEVEL_BUSY} from '../../core/cluster/peer/stalls.ts'
 import type {NodeLog} from '../log.ts'
 import type {Briefing, WatchdogData} from './briefing.ts'
 
@@ -48,9 +47,7 @@ export class Watchdog {
   }
 
   #brief(): void {
-    const whole = this.#briefing()
-    // Older nodes would refuse the watchdog's connection.
-    const briefing = whole.level >= LEVEL_BUSY ? whole : {...whole, routes: []}
+    const briefing = this.#briefing()
     if (this.#worker === null && briefing.routes.length === 0) return
     const text = JSON.stringify(briefing)
     if (text === this.#sent) return

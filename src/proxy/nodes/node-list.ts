@@ -34,7 +34,7 @@ export class Endpoint {
   health: 'unknown' | 'answers' | 'refuses' | 'silent' | 'clusterPort' = 'unknown'
   /** The reason why the port does not answer, or ''. */
   problem = ''
-  /** The status in the last reply to the probe. Null before the first reply, or if the node is older than 0.9. */
+  /** The status in the last reply to the probe. Null before the first reply. */
   status: NodeStatus | null = null
   sessionCount = 0
   laneCount = 0
@@ -74,7 +74,7 @@ export class Endpoint {
 
 export class NodeList {
   readonly endpoints = new Map<string, Endpoint>()
-  /** The latest reply to KVBATCH HELLO from any node. Null if there was none, as with nodes older than 0.8. */
+  /** The latest reply to KVBATCH HELLO from any node. Null before the first. */
   hello: Hello | null = null
   /** For each database, the last tag that a node has reported. */
   readonly tags = new Map<number, number>()

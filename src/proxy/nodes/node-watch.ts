@@ -110,12 +110,8 @@ export class NodeWatch implements ProbeOwner {
     this.#warnOnce({error}, "a node has refused the proxy's own login: check --user and --password-file")
   }
 
-  heard(probe: Probe, hello: Hello | null): void {
+  heard(probe: Probe, hello: Hello): void {
     const {nodes, clock} = this.#host
-    if (hello === null) {
-      if (!this.hasTopology) this.blindBecause = 'the node is older than 0.8, or the proxy has no login'
-      return this.#warnOnce({}, 'a node is older than 0.8: a write in flight when it fails gets `outcome unknown`')
-    }
     this.#openTunnel(probe.endpoint)
     if (hello.stamp < this.#stamp && clock.nowMs - this.#confirmedAtMs < TOPOLOGY_MS) return
     nodes.hello = hello

@@ -22,14 +22,13 @@ const SILENT_MS = 1_500
  */
 const REPLACE_MS = 3_000
 const REDIAL_MS = 200
-/** A node older than 0.8 counts each HELLO as an error, so it gets HELLO only at this interval, and PING in between. */
-const OLDER_HELLO_MS = 10_000
+const NOT_KV = 'it is no node of kv 0.9 or newer'
 
 export interface ProbeOwner {
   /** The arguments of AUTH, or null if the proxy has no login. */
   readonly login: readonly string[] | null
   loginFailed(error: string): void
-  heard(probe: Probe, hello: Hello | null): void
+  heard(probe: Probe, hello: Hello): void
   healthChanged(endpoint: Endpoint, before: Endpoint['health']): void
 }
 
@@ -44,10 +43,7 @@ export class Probe implements ChannelListener {
   #awaited: ((reply: Reply) => void)[] = []
   /** When the probe last dialled, sent a request or received bytes. */
   #activeAtMs = -Infinity
-  #helloAtMs = 0
   #isClusterPort = false
-  /** False if the node is older than 0.9. It then gets KVBATCH HELLO instead of STATUS. */
-  #knowsStatus = true
 
   constructor(host: NodeHost, owner: ProbeOwner, endpoint: Endpoint) {
     this.#host = host
@@ -120,8 +116,6 @@ export class Probe implements ChannelListener {
     this.#decoder = new ReplyDecoder({onReply: (reply) => this.#take(reply), onPush: () => undefined})
     this.mayList = true
     this.#isClusterPort = false
-    this.#knowsStatus = true
-    this.#helloAtMs = 0
     const {login} = this.#owner
     // After STATUS the node does not count this connection's requests as those of a client.
     if (login !== null || this.endpoint.nodeCount === 0) this.ask(['KVBATCH', 'STATUS'], () => undefined)
@@ -138,21 +132,15 @@ export class Probe implements ChannelListener {
   }
 
   #greet(): void {
-    const {nowMs} = this.#host.clock
-    if (nowMs < this.#helloAtMs) return this.ask(['PING'], (reply) => this.#greeted(reply, false))
-    this.ask(['KVBATCH', this.#knowsStatus ? 'STATUS' : 'HELLO'], (reply) => this.#greeted(reply, true))
+    this.ask(['KVBATCH', 'STATUS'], (reply) => this.#greeted(reply))
   }
 
-  #greeted(reply: Reply, isHello: boolean): void {
-    if (isError(reply) && reply.text.startsWith('LOADING')) return this.#become('refuses', reply.text)
-    this.endpoint.status = isError(reply) ? null : parseStatus(replyText(reply) ?? '')
-    if (this.#knowsStatus && isError(reply)) {
-      this.#knowsStatus = false
-      return this.#greet()
-    }
-    if (isHello && isError(reply)) this.#helloAtMs = this.#host.clock.nowMs + OLDER_HELLO_MS
+  #greeted(reply: Reply): void {
+    if (isError(reply)) return this.#become('refuses', reply.text.startsWith('LOADING') ? reply.text : NOT_KV)
+    const text = replyText(reply) ?? ''
+    this.endpoint.status = parseStatus(text)
     this.#become(this.#isClusterPort ? 'clusterPort' : 'answers', '')
-    if (isHello) this.#owner.heard(this, isError(reply) ? null : parseHello(replyText(reply) ?? ''))
+    this.#owner.heard(this, parseHello(text))
   }
 
   #become(health: Endpoint['health'], problem: string): void {

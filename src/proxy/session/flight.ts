@@ -17,7 +17,7 @@ import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
 import {ERR_SWAPPED} from '../../protocol/spread-rules.ts'
 import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
-import {ABORT, ABORTED, NO_RECEIVERS, OUTCOME_UNKNOWN, PING, SPOILER, WATCH_FAILED, errorReply} from './replies.ts'
+import {ABORT, ABORTED, OUTCOME_UNKNOWN, PING, SPOILER, WATCH_FAILED, errorReply} from './replies.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {Channel, SessionHost} from '../host.ts'
@@ -261,7 +261,7 @@ export class Flight {
       if (kind === 'publish' && route.hasNotices) this.#writeName(route.channel, queue.unsent)
       else if (kind === 'publish' && queue.unsent.named !== null) {
         queue.rewrite(queue.unsent, PING)
-        queue.unsent.ownReply = NO_RECEIVERS
+        queue.unsent.ownReply = OUTCOME_UNKNOWN
       } else if (kind !== 'read') {
         const isAlone = kind === 'watch' || isBlocking(kind)
         if (kind === 'multi' || kind === 'quit' || (kind === 'write' && takesBatches)) return

@@ -10,7 +10,7 @@ import {DOUBT_PATIENCE_MS} from '../limits.ts'
 import {LostRead} from './lost-read.ts'
 import {Patience} from './patience.ts'
 import {betterNode} from './placement.ts'
-import {INVALIDATE_ALL, MINUS, NO_RECEIVERS, OUTCOME_UNKNOWN, errorReply, lineText, startsWith} from './replies.ts'
+import {INVALIDATE_ALL, MINUS, OUTCOME_UNKNOWN, errorReply, lineText, startsWith} from './replies.ts'
 import {Uplink, type LossCause, type UplinkOwner} from './uplink.ts'
 import {LaneFlight} from './lane-flight.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
@@ -75,9 +75,8 @@ export class NodeEnd implements UplinkOwner {
     const isReady = !flight.isLostForGood(true) && this.connect()
     if (this.#queue.head !== head) return true
     if (flight.isLostForGood(!isReady || this.#takesBatches)) {
-      const isMessage = head!.kind === 'publish' && this.#host.nodes.hello?.state !== 'passing'
       this.#lostRead.reset()
-      this.#talk.answer(isMessage ? NO_RECEIVERS : OUTCOME_UNKNOWN)
+      this.#talk.answer(OUTCOME_UNKNOWN)
       return true
     }
     if (!isReady || (this.#patience.failures === 0 && this.lanes.begin(this.uplink.link!))) return false

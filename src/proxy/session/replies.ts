@@ -8,8 +8,6 @@ export const MINUS = 45
 
 export const OK = Buffer.from('+OK\r\n')
 export const QUEUED = Buffer.from('+QUEUED\r\n')
-/** The reply to a lost PUBLISH that cannot be repeated, because older nodes would deliver its message twice. */
-export const NO_RECEIVERS = Buffer.from(':0\r\n')
 export const NO_MASTER = errorReply(ERR_NO_MASTER)
 export const OUTCOME_UNKNOWN = errorReply(ERR_OUTCOME_UNKNOWN)
 export const ABORTED = errorReply('EXECABORT Transaction discarded because of previous errors.')

@@ -278,8 +278,7 @@ export class Uplink implements ChannelListener {
     const link = this.link!
     link.helloAtMs = this.#host.clock.nowMs
     this.#ask(HELLO_REQUEST, (text, isError) => {
-      // Any error other than LOADING or a rejection means that the node is older than 0.8.
-      if (isError) return void ((text.startsWith('LOADING') || turnsAway(text)) && this.#fail(text))
+      if (isError) return this.#fail(text)
       const hello = parseHello(text)
       link.takesBatches = hello.state === 'on'
       link.stamp = hello.stamp

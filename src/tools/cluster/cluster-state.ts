@@ -32,7 +32,7 @@ export interface MemberState {
   /** 40 hex digits. */
   readonly id: string
   readonly incarnation: string
-  /** The node's kv version. Older nodes do not report it. */
+  /** The node's kv version. */
   readonly version?: string
   /** The highest feature level that it supports. */
   readonly level?: number
@@ -41,11 +41,10 @@ export interface MemberState {
   readonly peerHost: string
   readonly peerPort: number
   readonly standalonePort?: number
-  /** The node's failure zone. Older nodes do not report it. */
+  /** The node's failure zone. */
   readonly zone?: string
   readonly sentinelPort?: number
   readonly core?: CorePlace
-  /** Absent if this node, or the one that was asked, is too old to report it. */
   readonly hasDataDir?: boolean
   readonly slot: number
   readonly isVoterOnly: boolean
@@ -113,9 +112,9 @@ export interface ClusterState extends DatabaseLayout {
   readonly isAdmitted: boolean
   /** The configured number of replicas. `wantedCopies` is what the present nodes can hold, including the master. */
   readonly replicas: number
-  /** The agreed feature level. Older nodes have none. */
+  /** The agreed feature level. */
   readonly level?: number
-  /** When changes are synced to disk. Older nodes do not report it. */
+  /** When changes are synced to disk. */
   readonly fsync?: FsyncMode
   readonly wantedCopies: number
   readonly isBalancing: boolean
@@ -123,7 +122,7 @@ export interface ClusterState extends DatabaseLayout {
   /** True if the leader has renewed the asked node's lease within the failure timeout. */
   readonly hasLease: boolean
   readonly joinProblem: string
-  /** Why the asked node cannot write its Raft state to disk, or ''. Older nodes do not report it. */
+  /** Why the asked node cannot write its Raft state to disk, or ''. */
   readonly diskProblem?: string
   /** Why the asked node cannot write its buckets to disk, or ''. */
   readonly ownDiskProblem?: string
@@ -133,8 +132,7 @@ export interface ClusterState extends DatabaseLayout {
   /** The differing users come from directives in the node's configuration file. */
   readonly hasUserDirectives?: boolean
   /**
-   * The protections that the asked node lacks although other machines can reach it: `password`, `secret`. Older nodes
-   * do not report it.
+   * The protections that the asked node lacks although other machines can reach it: `password`, `secret`.
    */
   readonly lacks?: readonly string[]
   /** The current or last known addresses of the other members. Set only if the asked node is not admitted. */
@@ -155,7 +153,7 @@ export interface ClusterState extends DatabaseLayout {
    * wait.
    */
   readonly noRoom?: {readonly buckets: string; readonly bytes: number; readonly willEvict: boolean}
-  /** Why the node that was asked refuses writes: `memory`, `min-replicas`, `disk`; older nodes do not report it. */
+  /** Why the node that was asked refuses writes: `memory`, `min-replicas`, `disk`. */
   readonly refusedWrites?: readonly string[]
   /** The search indexes that the asked node is still building. `progress` is from 0 to 1. */
   readonly unbuiltIndexes?: readonly {readonly name: string; readonly progress: number; readonly lacksRoom: boolean}[]

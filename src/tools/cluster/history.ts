@@ -10,7 +10,6 @@ import type {ClusterLink} from './cluster-link.ts'
 
 const FOLLOW_MS = 250
 const REPORT_CHARS_MAX = 400
-const UPGRADE = 'Its nodes only log events. `kv cluster upgrade` starts the history, once all nodes run this version.'
 
 /**
  * Adds an event to the history; `text` is a sentence without its full stop. Returns false if the cluster did not accept
@@ -91,15 +90,12 @@ export class HistoryReader {
     const reply = await this.#link.call(['CLUSTER', 'EVENTS', String(this.#lastId)]).catch((error: unknown) => {
       if (!(error instanceof ReplyError)) throw error
       const name = formatAddress(this.#link.address)
-      if (error.message.includes('unknown'))
-        throw new ReplyError(`${name} keeps no history: it runs kv 0.6 or older, or is not a kv node.`)
+      if (error.message.includes('unknown')) throw new ReplyError(`${name} keeps no history: it is not a kv node.`)
       const hint = error.message.includes('NOPERM')
         ? 'Name a user with `+cluster|events +cluster|state`: --user NAME.'
         : undefined
       throw new ReplyError(`${name} does not list its events: ${error.message}`, hint)
     })
-    const page = JSON.parse(replyText(reply) ?? '') as HistoryPage
-    if (!page.isKept) throw new ReplyError('The cluster keeps no history at its feature level.', UPGRADE)
-    return page
+    return JSON.parse(replyText(reply) ?? '') as HistoryPage
   }
 }

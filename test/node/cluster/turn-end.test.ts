@@ -3,7 +3,7 @@ import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
 import {APPLY_STEP_BYTES, APPLY_WAITING_BYTES_MAX, TurnEnd} from '../../../src/node/cluster/turn-end.ts'
 import {GroupCommit} from '../../../src/core/cluster/peer/group-commit.ts'
-import {MESSAGE_NUMBERED, MESSAGE_PUBLISH} from '../../../src/core/cluster/peer/message.ts'
+import {MESSAGE_NUMBERED, MESSAGE_RELAYED} from '../../../src/core/cluster/peer/message.ts'
 import {LINK_HEAD_BYTES} from '../../../src/core/cluster/peer/packet-writer.ts'
 import {waitFor} from '../../support/wait.ts'
 import type {Gate} from '../../../src/core/cluster/replication/gate.ts'
@@ -92,7 +92,7 @@ function loosePacket(type: number, bytes: number): Buffer {
   return packet
 }
 
-test.each([MESSAGE_NUMBERED, MESSAGE_PUBLISH])(
+test.each([MESSAGE_NUMBERED, MESSAGE_RELAYED])(
   'published messages (%i) are applied at once, after earlier packets',
   (type) => {
     const {end, steps} = make()

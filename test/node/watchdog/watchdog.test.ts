@@ -1,8 +1,7 @@
 /** The watchdog thread, from the source. The test's own thread plays the busy node, and between its stalls the peer. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, onTestFinished, test} from 'vitest'
-import {makeIncarnation} from '../../../src/base/feature-level.ts'
-import {LEVEL_BUSY} from '../../../src/core/cluster/peer/stalls.ts'
+import {FEATURE_LEVEL, makeIncarnation} from '../../../src/base/feature-level.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {PeerNet} from '../../../src/node/peer/peer-net.ts'
 import {Certificates} from '../../../src/node/tls/certificates.ts'
@@ -81,13 +80,13 @@ async function untilNoticed({heard, logged}: Pair): Promise<void> {
 }
 
 test('notices arrive with TLS and a secret, beside the connection of the node', async () => {
-  const pair = await startPair(LEVEL_BUSY, {secret: 'a secret of the cluster', tls: new Authority().node()})
+  const pair = await startPair(FEATURE_LEVEL, {secret: 'a secret of the cluster', tls: new Authority().node()})
   await untilNoticed(pair)
   expect(new Set(pair.heard.slice(1))).toEqual(new Set(['0 bytes from a']))
 })
 
 test('a thread that ticks, or that waits, is not reported as busy', {tags: ['release']}, async () => {
-  const pair = await startPair(LEVEL_BUSY)
+  const pair = await startPair(FEATURE_LEVEL)
   await untilNoticed(pair)
   await sleep(STALL_MS)
   const {length} = pair.heard
@@ -100,7 +99,7 @@ test('a thread that ticks, or that waits, is not reported as busy', {tags: ['rel
   await waitFor('computing is reported again', () => pair.heard.length - length > 4)
 })
 
-test('the thread is not started without a peer, or below its feature level', async () => {
+test('the thread is not started without a peer', async () => {
   const routes = [{id: PEER, name: HOST, via: {host: HOST, port: 0}, isPlain: true}]
   const hello = {nodeId: 'a'.repeat(40), incarnation: 'a1', clusterId: 'c'}
   const common = {hello, past: {marks: [], givenUp: []}, secret: null, credentials: null}
@@ -108,17 +107,16 @@ test('the thread is not started without a peer, or below its feature level', asy
   const count = (): void => void workers++
   process.on('worker', count)
   onTestFinished(() => void process.off('worker', count))
-  const startsThread = async (level: number, peers: number): Promise<boolean> => {
+  const startsThread = async (peers: number): Promise<boolean> => {
     const before = workers
-    const watchdog = new Watchdog(() => ({...common, level, routes: routes.slice(0, peers)}), SILENT_LOG)
+    const watchdog = new Watchdog(() => ({...common, level: FEATURE_LEVEL, routes: routes.slice(0, peers)}), SILENT_LOG)
     watchdog.tick()
     await watchdog.stop()
     await sleep(0)
     return workers > before
   }
-  expect(await startsThread(LEVEL_BUSY, 0)).toBe(false)
-  expect(await startsThread(LEVEL_BUSY - 1, 1)).toBe(false)
-  expect(await startsThread(LEVEL_BUSY, 1)).toBe(true)
+  expect(await startsThread(0)).toBe(false)
+  expect(await startsThread(1)).toBe(true)
 })
 
 test('without /proc the processor time of the process decides', () => {

@@ -69,13 +69,11 @@ test('a client that leaves a request alone knows when the server has seen that',
   expect(seen.at(-1)).toEqual(['CLIENT', 'KILL', 'ID', '7'])
 })
 
-test('a command that the server does not know, or may not use yet, is refused', async () => {
-  for (const error of ["-ERR unknown command 'LPUSH'\r\n", '-ERR this needs feature level 5\r\n']) {
-    const odd: string[] = []
-    const {address} = await serve(() => error)
-    expect(await send(clientOf([address], odd), ['LPUSH', 'k', 'v'])).toEqual({outcome: 'failed', replies: []})
-    expect(odd).toEqual([])
-  }
+test('a command that the server does not know is refused', async () => {
+  const odd: string[] = []
+  const {address} = await serve(() => "-ERR unknown command 'LPUSH'\r\n")
+  expect(await send(clientOf([address], odd), ['LPUSH', 'k', 'v'])).toEqual({outcome: 'failed', replies: []})
+  expect(odd).toEqual([])
 })
 
 test('an answer is ok, and is given as text', async () => {

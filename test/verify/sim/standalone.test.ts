@@ -14,12 +14,6 @@ test('the simulator catches a forwarded write that is sent twice, and finds noth
   expect(sound.operations).toMatchObject({failed: 0, unknown: 0})
 })
 
-test('below feature level 8 a write whose stream is lost gets an error, and does not run twice', {tags: ['ci']}, () => {
-  const {violations, operations} = runSeed(2, {...RESETS, level: 7})
-  expect(violations).toEqual([])
-  expect(operations.unknown).toBeGreaterThan(0)
-})
-
 test('two runs of one seed with standalone clients are the same', {tags: ['release']}, () => {
   const options = {...STANDALONE, seconds: 10}
   expect(runSeed(8, options)).toEqual(runSeed(8, options))

@@ -3,13 +3,13 @@
  * and finds out when the other nodes have applied an entry. That is needed because a client may call a script on any
  * node right after loading it, and Raft only confirms a majority.
  */
+import {LEVEL_OLDEST} from '../../../base/feature-level.ts'
 import {NO_TAG_USERS} from '../../../base/keys/key-owner.ts'
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {encodeCatalog} from '../../../record/catalog.ts'
 import {recordedConfig, selectableDatabases} from './recorded-config.ts'
 import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../peer/message.ts'
 import {NO_NODE} from '../map/layout.ts'
-import {levelNeeded} from '../map/entry.ts'
 import type {Journal} from '../replication/journal.ts'
 import type {Recorder} from '../replication/recorder.ts'
 import type {RecordedCatalog} from '../../../record/catalog.ts'
@@ -17,8 +17,6 @@ import type {Link} from '../peer/link.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 
 const INDEX_BYTES = 8
-/** Below this feature level, the cluster map does not record whether clients need a password. */
-const PASSWORD_LEVEL = levelNeeded('password')
 
 interface CatalogOwner {
   map(): ClusterMap
@@ -94,7 +92,8 @@ export class CatalogDuty {
     if (!log) return void (this.#logged = null)
     const map = this.#c.map()
     const {libraries, databaseTags, spread, users, indexes, tagUsers, version} = map.catalog
-    const needsPassword = map.level >= PASSWORD_LEVEL ? map.wantsPassword : undefined
+    // Until the map has reached a level that this kv serves, it may not have recorded the password.
+    const needsPassword = map.level >= LEVEL_OLDEST ? map.wantsPassword : undefined
     const last = this.#logged
     if (this.#revision !== map.revision) this.#hasDatabases = selectableDatabases(map, 1) > 0
     this.#revision = map.revision

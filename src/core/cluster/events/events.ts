@@ -6,15 +6,15 @@
  *   reported   one node has seen it, such as a long script. That node calls `report`, and proposes the entry `events`
  *              until the history has it.
  *
- * Every node announces each new event of the history: it logs it and counts it. Below LEVEL_EVENTS nothing is stamped,
- * sent or stored. Then each node announces what it derives or reports, with the time of its own clock.
+ * Every node announces each new event of the history: it logs it and counts it.
  */
+import {LEVEL_OLDEST} from '../../../base/feature-level.ts'
 import {formatAddress} from '../../../base/address.ts'
 import {applyWithEvents} from './entry-events.ts'
 import {timed} from '../map/history.ts'
 import {MoveTally} from './move-tally.ts'
 import {ReportQueue} from './report-queue.ts'
-import {LEVEL_EVENTS, stampOf, type Silence} from '../map/stamp.ts'
+import {stampOf, type Silence} from '../map/stamp.ts'
 import {aboutNode} from './wording.ts'
 import type {EventFacts, EventKind, TimedEvent} from '../../../base/monitoring/cluster-event.ts'
 import type {ApplyResult, ClusterMap} from '../map/cluster-map.ts'
@@ -78,12 +78,13 @@ export class Events {
 
   /**
    * Reports an event that only this node knows of. The event is about this node, unless `facts` names another. May be
-   * called at any time. `level` is the feature level that introduced the event's kind.
+   * called at any time.
    */
-  report(facts: EventFacts, level = LEVEL_EVENTS): void {
+  report(facts: EventFacts): void {
     const {cluster, effects} = this.#engine
     const event = timed({...(cluster && aboutNode(cluster.self)), ...facts}, effects.time)
-    const isKept = cluster !== null && cluster.map.level >= level
+    // A node that does not know its cluster yet only logs the event.
+    const isKept = cluster !== null && cluster.map.level >= LEVEL_OLDEST
     if (!isKept || !this.#queue.add(event)) this.#announce(event)
   }
 
@@ -93,20 +94,18 @@ export class Events {
     if (cluster) this.report({kind: 'disk', text: `${formatAddress(cluster.self)} ${what}`, cause})
   }
 
-  /** Returns the entry stamped with the client that requested it, if the feature level has stamps. */
+  /** Returns the entry stamped with the client that requested it. */
   signed(entry: MapEntry, by: string | undefined): MapEntry {
-    const isKept = (this.#engine.cluster?.map.level ?? 0) >= LEVEL_EVENTS
-    return isKept && by !== undefined ? Object.assign({}, entry, {stamp: {by}}) : entry
+    return by !== undefined ? Object.assign({}, entry, {stamp: {by}}) : entry
   }
 
   /**
    * Adds the leader's stamp to an entry: the time, and what is known about the nodes that the entry declares down or
    * replaces.
    */
-  stamped<Entry extends MapEntry>(entry: Entry, map = this.#engine.cluster?.map): Entry {
+  stamped<Entry extends MapEntry>(entry: Entry): Entry {
     const {cluster, effects} = this.#engine
-    const level = entry.type === 'genesis' ? entry.level : map?.level
-    if (!cluster || (level ?? 0) < LEVEL_EVENTS) return entry
+    if (!cluster) return entry
     const silences = endedBy(entry).flatMap((id) => this.#silenceOf(cluster, id) ?? [])
     const stamp = {...stampOf(entry), time: effects.time, ...(silences.length > 0 && {silences})}
     return {...entry, stamp}
@@ -122,16 +121,12 @@ export class Events {
 
   /** Applies a committed entry to the map, and adds its events to the history. */
   apply(map: ClusterMap, entry: MapEntry): ApplyResult {
-    const {cluster, effects} = this.#engine
+    const {cluster} = this.#engine
     const stamp = stampOf(entry)
     const {result, events} = applyWithEvents(map, entry, stamp)
     const isLive = cluster !== null && map.member(cluster.self.id)?.incarnation === cluster.self.incarnation
-    for (const facts of events) {
-      if (stamp.time !== undefined) map.history.add(timed(facts, stamp.time))
-      else if (isLive && map.level < LEVEL_EVENTS) this.#announce(timed(facts, effects.time))
-      // The entry that raises the feature level has no stamp yet, so the leader reports its events instead.
-      else if (isLive && cluster.raft.role === 'leader') this.report(facts)
-    }
+    // Entries from before kv 0.7 have no time, and so no events.
+    if (stamp.time !== undefined) for (const facts of events) map.history.add(timed(facts, stamp.time))
     this.#announceNew(map)
     if (isLive && result.changed) this.#moves.note(map, entry, result.buckets, stamp.by, cluster.now)
     if (result.membersChanged) this.#forgetEnded(map)

@@ -6,7 +6,6 @@
 import {formatAddress} from '../../../base/address.ts'
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 import {NO_NODE} from '../map/layout.ts'
-import {LEVEL_SHORT_LEASE} from '../map/lease-terms.ts'
 import {CAUSES, wasTooSlow, type Failure, type Stamp} from '../map/stamp.ts'
 import {aboutBuckets, aboutNode, countText, durationText, listText} from './wording.ts'
 import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'
@@ -129,12 +128,8 @@ export class MemberEvents {
     }
   }
 
-  /**
-   * Returns the cause in words. Below LEVEL_SHORT_LEASE the text must not change, because older nodes derive the same
-   * event.
-   */
   #causeText(failure: Failure): string {
-    if (wasTooSlow(failure) && this.#map.level >= LEVEL_SHORT_LEASE) return 'it was too slow to renew its lease'
+    if (wasTooSlow(failure)) return 'it was too slow to renew its lease'
     return CAUSES[failure.cause as keyof typeof CAUSES]
   }
 

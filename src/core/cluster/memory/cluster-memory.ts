@@ -3,11 +3,9 @@
  * guards its own limit (snapshot-guard.ts), and knows which copies are missing for lack of room. For that it runs the
  * planner, so that every node's report matches what the leader does.
  */
-import {levelOf} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT, PLAN_BUCKETS_MAX} from '../../../constants.ts'
 import {countText} from '../events/wording.ts'
 import {DESCRIPTOR_BYTES} from '../../storage/keyspace/dict.ts'
-import {LEVEL_MEMORY} from '../peer/message.ts'
 import {POLICIES} from '../reclaim/policy.ts'
 import {COPY_NONE} from '../replication/copy-state.ts'
 import {NO_NODE} from '../map/layout.ts'
@@ -88,7 +86,6 @@ export class ClusterMemory {
       map,
       selfIndex: () => cluster.selfIndex,
       now: () => cluster.now,
-      isLeaderOld: () => this.#isLeaderOld,
       mayOverflow: (bucket) => this.#mayOverflow(bucket),
       report: () => this.reports.tick(cluster.now, true),
       propose: (entry) => cluster.propose(entry),
@@ -97,7 +94,7 @@ export class ClusterMemory {
 
   tick(now: number): void {
     this.guard.tick()
-    if (this.#isOff) return
+    if (this.isIgnored) return
     if (this.reports.isActive) this.#watchLack(now)
     this.reports.tick(now)
     this.#cluster.master.weigher.weighsAll = this.reports.isActive
@@ -127,17 +124,6 @@ export class ClusterMemory {
     return isCache && !isOverdue
   }
 
-  /** True if memory planning is off. The level is checked because the simulator runs older versions with this code. */
-  get #isOff(): boolean {
-    return this.isIgnored || levelOf(this.#cluster.self.incarnation) < LEVEL_MEMORY
-  }
-
-  get #isLeaderOld(): boolean {
-    const {map, raft} = this.#cluster
-    const leader = map.member(raft.leader ?? '')
-    return leader !== null && levelOf(leader.incarnation) < LEVEL_MEMORY
-  }
-
   #look(): Known {
     const stamp = `${this.#cluster.map.revision} ${this.reports.version}`
     if (this.#known.stamp !== stamp) this.#known = {stamp}
@@ -146,8 +132,7 @@ export class ClusterMemory {
 
   #mayOverflow(bucket: number): boolean {
     const {map, selfIndex} = this.#cluster
-    // Accept a bucket's last copy under an older leader, which cannot keep that copy on its leaving node.
-    if (this.#isOff || (this.#isLeaderOld && !map.copies(bucket).some((index) => map.isUsable(index)))) return true
+    if (this.isIgnored) return true
     const budget = (this.#look().budget ??= this.reports.budget())
     return budget?.mayOverflow(selfIndex, bucket, map.wantedCopies()) ?? false
   }
@@ -202,6 +187,6 @@ export class ClusterMemory {
     this.#isAnnounced = true
     const bucketCount = shortage.buckets.length
     const text = `No node has room for the missing copies of ${countText(bucketCount, 'bucket')}`
-    this.#engine.events.report({kind: 'memory', cause: 'no-room', text, bucketCount}, LEVEL_MEMORY)
+    this.#engine.events.report({kind: 'memory', cause: 'no-room', text, bucketCount})
   }
 }

@@ -2,12 +2,10 @@
  * Every node tells every other its memory limit, its use and the sizes of its buckets. So a new leader can plan at
  * once, and any node can answer an operator. A cluster in which no node has a limit sends nothing.
  *
- * The reports are loose messages and not entries of the Raft log: they change all the time, and need no agreement. For
- * the same reason they work at any feature level, between the nodes that know them.
+ * The reports are loose messages and not entries of the Raft log: they change all the time, and need no agreement.
  */
-import {levelOf} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {LEVEL_MEMORY, MESSAGE_MEMORY} from '../peer/message.ts'
+import {MESSAGE_MEMORY} from '../peer/message.ts'
 import {noneHeld, MemoryBudget} from '../planner/memory-budget.ts'
 import {decodeReport, encodeReport, type MemoryReport} from './report-codec.ts'
 import type {Link} from '../peer/link.ts'
@@ -73,7 +71,7 @@ export class MemoryReports {
     if (isUrgent || this.#isDue(head, now)) this.#renew(head, now)
     for (const link of this.#c.links()) {
       if (!link.isConnected) this.#told.delete(link)
-      else if (!this.#told.has(link) && levelOf(link.incarnation) >= LEVEL_MEMORY) {
+      else if (!this.#told.has(link)) {
         this.#told.add(link)
         link.sendLoose(MESSAGE_MEMORY, this.#body!)
       }
@@ -83,11 +81,8 @@ export class MemoryReports {
   /** Returns a new budget for this map, which the caller may change, or null if no node has a memory limit. */
   budget(map = this.#c.map()): MemoryBudget | null {
     if (!this.isActive) return null
-    const nodes = map.members.map((member) => {
-      if (member === null) return undefined
-      return levelOf(member.incarnation) < LEVEL_MEMORY ? 'silent' : this.#reports.get(member.incarnation)?.report
-    })
-    return nodes.some((node) => typeof node === 'object' && node.limitBytes > 0) ? new MemoryBudget(map, nodes) : null
+    const nodes = map.members.map((member) => (member ? this.#reports.get(member.incarnation)?.report : undefined))
+    return nodes.some((node) => node !== undefined && node.limitBytes > 0) ? new MemoryBudget(map, nodes) : null
   }
 
   #isDue(head: MemoryHead, now: number): boolean {

@@ -9,10 +9,9 @@
  *
  * In-sync replicas, and copies that catch up from an older state, get no snapshots. They are never refused.
  */
-import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
-import {MEMORY_NEEDED_SHARE, PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {formatBuckets} from '../../../base/bucket-ranges.ts'
+import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {COPY_NONE, COPY_SYNCING} from '../replication/copy-state.ts'
-import {releaseLeaving} from '../planner/shortage.ts'
 import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
 import type {Eviction} from '../reclaim/eviction.ts'
 import type {Replica} from '../replication/replica.ts'
@@ -38,8 +37,6 @@ export interface GuardContext {
   selfIndex(): number
   /** Monotonic ms. */
   now(): number
-  /** True if the leader runs an older version, which plans without regard to memory. */
-  isLeaderOld(): boolean
   mayOverflow(bucket: number): boolean
   /** Sends a memory report at once, so that the other nodes learn which buckets are refused. */
   report(): void
@@ -130,8 +127,7 @@ export class SnapshotGuard {
   /** True if `moreBytes` fit below the ceiling. Frees garbage and spare copies as far as that is needed. */
   #hasRoom(moreBytes: number): boolean {
     const {keyspace, eviction} = this.#c
-    const share = this.#c.isLeaderOld() ? MEMORY_NEEDED_SHARE : CEILING_SHARE
-    const ceiling = Math.min(eviction.maxBytes, Math.max(share * eviction.maxBytes, this.#formerBytes))
+    const ceiling = Math.min(eviction.maxBytes, Math.max(CEILING_SHARE * eviction.maxBytes, this.#formerBytes))
     while (keyspace.memory.usedBytes + moreBytes > ceiling) {
       if (keyspace.hasGarbage) keyspace.collect(COLLECT_STEP)
       else if (!eviction.spare()) return false
@@ -147,12 +143,5 @@ export class SnapshotGuard {
     const buckets = ordered.filter((bucket) => this.#isRefused(bucket)).sort((a, b) => a - b)
     if (buckets.length === 0) return
     this.#c.propose({type: 'unassign', node: this.#c.selfId, buckets: formatBuckets(buckets)})
-    // An older leader would keep a leaving node waiting forever, so propose to release its replicas here.
-    if (this.#c.isLeaderOld())
-      for (const entry of releaseLeaving(
-        map,
-        bucketsWhere(() => true),
-      ))
-        this.#c.propose(entry)
   }
 }

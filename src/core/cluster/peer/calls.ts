@@ -3,7 +3,7 @@
  * LIST, SLOWLOG, CONFIG SET.
  *
  *   CALL     JSON [number, procedure, argument]
- *   RESULT   JSON [number, result], or from level 8 on [number, null, error]
+ *   RESULT   JSON [number, result], or [number, null, error]
  *
  * Both are loose messages, so a call runs at most once unless it is repeatable, and after the loose messages that were
  * sent before it. A call always ends: a peer that goes down or stays silent has no result. Procedures and callbacks run
@@ -15,7 +15,6 @@
  * A node that has left the cluster serves its last clients for a moment. Until it disconnects, it can call and answer.
  */
 import {formatAddress} from '../../../base/address.ts'
-import {LEVEL_NOTICES, levelOf} from '../../../base/feature-level.ts'
 import {CALL_BYTES_MAX} from '../../../constants.ts'
 import {MESSAGE_CALL, MESSAGE_RESULT} from './message.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
@@ -24,10 +23,6 @@ import type {Boundary} from '../boundary.ts'
 import type {Link} from './link.ts'
 import type {Links} from './links.ts'
 
-/** From this feature level on all nodes answer calls. */
-const LEVEL_CALLS = 7
-/** The feature level that a caller needs to be sent errors. An older one would read an error as the result null. */
-const LEVEL_ERRORS = 8
 const TOO_LARGE = `is larger than the ${CALL_BYTES_MAX / 2 ** 20} MB that nodes send each other`
 const ERR_LARGE_CALL = `ERR the request ${TOO_LARGE}`
 const ERR_LARGE_RESULT = `ERR the reply ${TOO_LARGE}: ask for less, or ask each node on its cluster port`
@@ -112,10 +107,10 @@ export class PeerCalls {
     this.#serve = serve
   }
 
-  /** True if calls are possible: this node is a member of a cluster whose feature level supports them. */
+  /** True if calls are possible: this node is a member of a cluster. */
   get isOn(): boolean {
     const {cluster} = this.#node
-    return cluster !== null && cluster.isAdmitted && cluster.map.level >= LEVEL_CALLS
+    return cluster !== null && cluster.isAdmitted
   }
 
   /** The other members that can be called and are not down. */
@@ -128,9 +123,7 @@ export class PeerCalls {
   /** Like `peers`, but with the former members that are still connected, and also after this node has left. */
   get peersAndFormer(): Member[] {
     const {cluster} = this.#node
-    // An older node ignores the calls of a former member.
-    if (cluster === null || cluster.map.level < LEVEL_NOTICES || !(cluster.isAdmitted || cluster.isGone))
-      return this.peers
+    if (cluster === null || !(cluster.isAdmitted || cluster.isGone)) return this.peers
     const {map, self, links} = cluster
     const members = map.members.flatMap((member) => (member && !member.isDown && member.id !== self.id ? [member] : []))
     return [...members, ...links.former(map)]
@@ -223,9 +216,7 @@ export class PeerCalls {
   }
 
   #answer(link: Link, number: number, name: string, argument: unknown): void {
-    const fail = (error: string): void => {
-      if (levelOf(link.incarnation) >= LEVEL_ERRORS) link.sendLoose(MESSAGE_RESULT, encode([number, null, error])!)
-    }
+    const fail = (error: string): void => link.sendLoose(MESSAGE_RESULT, encode([number, null, error])!)
     const answer = (result: unknown): void => {
       const body = encode([number, result])
       if (body === null) fail(ERR_LARGE_RESULT)

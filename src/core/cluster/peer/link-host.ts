@@ -26,6 +26,4 @@ export interface LinkHost {
   writeMark?(): number
   /** The last entry that is in the journal's file. */
   written?(): number
-  /** True if the peer understands PART messages. If the method is absent, it does not. */
-  takesParts?(): boolean
 }

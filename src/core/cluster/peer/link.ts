@@ -144,12 +144,8 @@ export class Link {
   give(message: BucketMessage): void {
     if (this.isBroken || this.isClosed) return
     const {bucket, type, rows, ticket, records, largeEpoch = null} = message
-    if (this.lanes.sending.has(bucket) || (largeEpoch !== null && this.takesParts)) this.lanes.add(message)
+    if (this.lanes.sending.has(bucket) || largeEpoch !== null) this.lanes.add(message)
     else this.append(type, joinRows(rows), ticket, records)
-  }
-
-  get takesParts(): boolean {
-    return this.#host.takesParts?.() ?? false
   }
 
   #feed(now: number): void {

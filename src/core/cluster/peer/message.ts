@@ -40,7 +40,7 @@
  *   AWAITED             index f64; loose. Asks for APPLIED once the Raft log is applied up to this index
  *   APPLIED             index f64; loose. The sender has applied the Raft log up to this index
  *   EVICT, EVICTED      a full node asks a master to evict, and the answer: core/cluster/reclaim/eviction-messages.ts
- *   PUBLISH, NUMBERED   published messages, loose: core/execution/pubsub/relay.ts
+ *   NUMBERED            published messages, loose: core/execution/pubsub/relay.ts
  *   HOLDINGS, FETCH, RELAYED   the messages that a node has, a request for missed ones, and messages; loose:
  *                       core/execution/pubsub/holdings.ts
  *   SUBSCRIBERS         the subscriber count of each channel, loose: core/execution/pubsub/roster.ts
@@ -66,37 +66,24 @@ export const MESSAGE_PROPOSE = 12
 export const MESSAGE_JOIN = 13
 export const MESSAGE_JOIN_REPLY = 14
 export const MESSAGE_LOG_AT = 15
-export const MESSAGE_PUBLISH = 16
 export const MESSAGE_LOG_RENEW = 17
 export const MESSAGE_HELD = 18
-/** This message and the next three exist since feature level 3. */
 export const MESSAGE_WHERE = 19
 export const MESSAGE_PLACES = 20
 export const MESSAGE_SYNC_RESUME = 21
 export const MESSAGE_PAST = 22
-/** Since feature level 5. */
 export const MESSAGE_AWAITED = 23
 export const MESSAGE_APPLIED = 24
 export const MESSAGE_SUBSCRIBERS = 25
-/** Since feature level LEVEL_PARTS. */
 export const MESSAGE_PART = 26
-export const LEVEL_PARTS = 7
-/** Since feature level LEVEL_FSYNC. */
 export const MESSAGE_FSYNC = 40
 export const MESSAGE_FSYNCED = 41
-export const LEVEL_FSYNC = 7
-/** Since feature level LEVEL_SHARED_EVICTION. */
 export const MESSAGE_EVICT = 32
 export const MESSAGE_EVICTED = 33
-export const LEVEL_SHARED_EVICTION = 7
-/** Since feature level 7. */
 export const MESSAGE_CALL = 48
 export const MESSAGE_RESULT = 49
-/** Sent to any process that supports LEVEL_NOTICES, whatever the cluster's feature level. */
 export const MESSAGE_NUMBERED = 27
-/** Sent to any process that supports LEVEL_MEMORY, whatever the cluster's feature level. */
 export const MESSAGE_MEMORY = 56
-export const LEVEL_MEMORY = 8
 /** Since feature level 10. */
 export const MESSAGE_HOLDINGS = 60
 export const MESSAGE_FETCH = 61
@@ -104,7 +91,7 @@ export const MESSAGE_RELAYED = 62
 
 /** True for the types that carry published messages. */
 export function carriesPublished(type: number | undefined): boolean {
-  return type === MESSAGE_NUMBERED || type === MESSAGE_PUBLISH || type === MESSAGE_RELAYED
+  return type === MESSAGE_NUMBERED || type === MESSAGE_RELAYED
 }
 
 /** The refusing node knows a newer epoch of the bucket. */

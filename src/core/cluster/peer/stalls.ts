@@ -16,8 +16,6 @@
 import {DATABASE_PATIENCE_MS, HEARTBEAT_MS, BUSY_MS_MAX} from '../../../constants.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 
-/** From this feature level on, all nodes accept a watchdog's connection. */
-export const LEVEL_BUSY = 7
 /** A watchdog's busy notice is an empty packet. */
 export const BUSY_NOTICE = Buffer.alloc(0)
 /**

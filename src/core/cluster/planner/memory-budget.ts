@@ -43,11 +43,8 @@ export interface NodeMemory {
   readonly refused: ReadonlySet<number>
 }
 
-/**
- * The reports by member index. `silent` means that the node's version sends none, and undefined that none has arrived
- * yet.
- */
-export type MemoryByMember = readonly (NodeMemory | 'silent' | undefined)[]
+/** The reports by member index. Undefined means that none has arrived yet. */
+export type MemoryByMember = readonly (NodeMemory | undefined)[]
 
 export class MemoryBudget {
   /** Estimated bytes of each bucket. */
@@ -64,24 +61,17 @@ export class MemoryBudget {
   readonly #isCache: readonly boolean[]
   readonly #isOverdue: boolean
 
-  /**
-   * A silent node is assumed to be set up like the node with the largest limit, since the manual asks for equal nodes.
-   */
   constructor(map: ClusterMap, nodes: MemoryByMember) {
     this.#map = map
-    this.#reports = nodes.map((node) => (node === 'silent' ? undefined : node))
-    const known = this.#reports.filter((report, index) => report && !map.members[index]!.isVoterOnly) as NodeMemory[]
-    const limitOf = (report: NodeMemory | undefined): number => report?.limitBytes || Infinity
-    const model = known.toSorted((a, b) => limitOf(a) - limitOf(b) || 0).at(-1)
-    const alike = nodes.map((node) => (node === 'silent' ? model : node))
-    this.#isCache = alike.map((report) => report?.isCache ?? false)
+    this.#reports = nodes
+    this.#isCache = nodes.map((report) => report?.isCache ?? false)
     this.#isOverdue = this.#reports.some((report, index) => report?.isOverdue && !map.members[index]!.isDown)
     for (const [index, node] of nodes.entries()) {
-      this.limitBytes[index] = node === undefined ? 0 : limitOf(alike[index])
+      this.limitBytes[index] = node === undefined ? 0 : node.limitBytes || Infinity
       this.usedBytes[index] = this.#reports[index]?.usedBytes ?? 0
     }
     this.isCurrent = nodes.every(
-      (node, index) => node === 'silent' || !map.isUsable(index) || (node?.revision === map.revision && node.isSteady),
+      (node, index) => !map.isUsable(index) || (node?.revision === map.revision && node.isSteady),
     )
     this.#estimateSizes()
     this.#reserve()

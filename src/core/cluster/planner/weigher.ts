@@ -8,7 +8,7 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {BucketSizes} from './bucket-sizes.ts'
-import {levelNeeded, type MapEntry} from '../map/entry.ts'
+import {type MapEntry} from '../map/entry.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Weight} from '../map/weights.ts'
@@ -88,8 +88,7 @@ export class Weigher {
   }
 
   #isNeeded(): boolean {
-    const {level, weights} = this.#c.map()
-    if (level < levelNeeded('weights')) return false
+    const {weights} = this.#c.map()
     return this.weighsAll || weights.size > 0 || this.#c.effects.keyspace.memory.usedBytes >= this.heavyBytesMin
   }
 

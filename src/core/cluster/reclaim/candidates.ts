@@ -161,7 +161,7 @@ export class Candidates {
     const {keyspace, time} = this.#effects
     const at = expireAt(keyspace.memory, node)
     if (at === NO_EXPIRY && this.#isVolatile) return false
-    // Never evict a fresh receipt key, because a retried write would then run twice.
+    // Never evict a fresh receipt key, because a migration would then apply a write twice.
     if (at !== NO_EXPIRY && keyspace.tags.isReceipt(node) && isFresh(at, time)) return false
     return this.#includes(bucket) && this.#roles.mayChange(bucket, node)
   }

@@ -1,4 +1,4 @@
-/** How long a receipt key (base/receipt-key.ts) keeps its reply. */
+/** How long a receipt key (base/receipt-key.ts) is safe from eviction. */
 import {RECEIPT_MS, RECEIPT_REPLY_MS} from '../../../constants.ts'
 
 /**

@@ -14,7 +14,7 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
-import {LEVEL_SHARED_EVICTION, MESSAGE_EVICT, MESSAGE_EVICTED} from '../peer/message.ts'
+import {MESSAGE_EVICT, MESSAGE_EVICTED} from '../peer/message.ts'
 import {decodeEvict, decodeEvicted, encodeEvicted, type Evict} from './eviction-messages.ts'
 import {Helper} from './helper.ts'
 import {divide} from './quotas.ts'
@@ -172,7 +172,7 @@ export class SharedEviction implements Helpers {
     const self = this.#host.selfIndex()
     const indexes = new Set<number>()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (holds(map, self, bucket)) indexes.add(map.master[bucket]!)
-    if (self === NO_NODE || map.level < LEVEL_SHARED_EVICTION) indexes.clear()
+    if (self === NO_NODE) indexes.clear()
     const links = [...indexes].flatMap((index) => this.#host.linkOf(index) ?? [])
     this.#helpersByLink = new Map(links.map((link) => [link, this.#helpersByLink.get(link) ?? new Helper(link)]))
     this.#helperList = [...this.#helpersByLink.values()]

@@ -10,14 +10,12 @@
  * begins. It uses the same fences as a replica, so a deposed master writes nothing here.
  *
  * To delete old segments, the log asks for new snapshots of buckets that it has completely. Such a snapshot is written
- * as it arrives, interleaved with the changes, and the old one stays valid until it ends. Below LEVEL_OPEN_RENEWALS it
- * is buffered until it is complete (renewals.ts).
+ * as it arrives, interleaved with the changes, and the old one stays valid until it ends.
  *
  * The master gets its acknowledgement when the data is durable. The sink numbers its input, and `Link` waits for the
  * number.
  */
 import {assert} from '../../../base/assert.ts'
-import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {
   SNAPSHOT_FIRST,
@@ -33,7 +31,6 @@ import {
 } from '../../../record/log-entry.ts'
 import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../../../record/log-position.ts'
 import {MESSAGE_RECORDS, REFUSED_GAP, REFUSED_STALE} from '../peer/message.ts'
-import {Renewals} from './renewals.ts'
 import {Replica} from './replica.ts'
 import type {RecordCursor} from '../../../record/codec.ts'
 import type {LogLine, LogSink} from '../../../record/log-entry.ts'
@@ -41,9 +38,6 @@ import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {ReplicaHost} from './replica.ts'
 import type {LargeMessage} from './receiving/staging.ts'
-
-/** From this feature level on, a data log may contain an unfinished renewal snapshot. */
-const LEVEL_OPEN_RENEWALS = 5
 
 const TAKEN = 0
 /** The verdict for a record that is skipped without sending a refusal. */
@@ -54,11 +48,8 @@ export class Recorder extends Replica {
   readonly #sink: LogSink
   /** 1 for each bucket in which the log follows no master. The log has reported that and waits for a snapshot. */
   readonly #isAdrift = new Uint8Array(BUCKET_COUNT)
-  readonly #renewals = new Renewals()
   /** The buckets whose renewal snapshot is being written. */
   readonly #renewing = new Set<number>()
-  /** The cluster's feature level. */
-  level = LEVEL_FIRST
   /** The number that the sink gave to the last appended entry. */
   mark = 0
   recordCount = 0
@@ -90,8 +81,7 @@ export class Recorder extends Replica {
 
   /** True if the bucket is complete in the log and a renewal snapshot of it could start now. */
   isRenewable(bucket: number): boolean {
-    if (!this.isWhole(bucket) || this.#renewing.has(bucket)) return false
-    return this.level >= LEVEL_OPEN_RENEWALS || this.#renewals.isPossible(bucket)
+    return this.isWhole(bucket) && !this.#renewing.has(bucket)
   }
 
   /** Counts the buckets that are complete in the log. */
@@ -111,10 +101,7 @@ export class Recorder extends Replica {
         this.positions.seq[bucket] = seq
         return SILENT
       }
-      if (this.positions.record(bucket, epoch, firstSeq, seq)) {
-        this.#renewals.take(cursor)
-        return TAKEN
-      }
+      if (this.positions.record(bucket, epoch, firstSeq, seq)) return TAKEN
       this.#drift(bucket)
       return REFUSED_GAP
     })
@@ -124,7 +111,6 @@ export class Recorder extends Replica {
     this.#take(LOG_SNAPSHOT, body, (cursor) => {
       const {bucket, epoch} = cursor
       const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === index
-      if (isCurrent) this.#renewals.take(cursor)
       const isBegun = this.positions.state[bucket] === LOG_BEGUN && this.#isAdrift[bucket] === 0
       return isCurrent && (isBegun || this.#renewing.has(bucket)) ? TAKEN : SILENT
     })
@@ -133,8 +119,6 @@ export class Recorder extends Replica {
   protected override takeLarge(_index: number, message: LargeMessage): number {
     const {bucket, epoch, firstSeq, lastSeq} = message
     const isSnapshot = message.type !== MESSAGE_RECORDS
-    // Cancel a buffered renewal, because it would lack these records.
-    this.#renewals.cancel(bucket)
     if (this.#isAdrift[bucket] === 1) return 0
     if (isSnapshot && this.positions.state[bucket] !== LOG_BEGUN && !this.#renewing.has(bucket)) return 0
     if (!isSnapshot && !this.positions.record(bucket, epoch, firstSeq, lastSeq)) return this.missed(bucket)
@@ -153,9 +137,10 @@ export class Recorder extends Replica {
     if (!this.admit(bucket, epoch, index)) return false
     this.staging.discard(bucket)
     const {positions} = this
-    this.#cancelRenewal(bucket)
+    this.#renewing.delete(bucket)
     if (this.isWhole(bucket) && positions.epoch[bucket] === epoch && positions.seq[bucket] === seq) {
-      this.#beginRenewal({bucket, epoch, seq, code: SNAPSHOT_RENEWED})
+      this.#renewing.add(bucket)
+      this.#line(LOG_SNAPSHOT_BEGIN, {bucket, epoch, seq, code: SNAPSHOT_RENEWED})
       return true
     }
     const code = this.positions.state[bucket] === LOG_NONE ? SNAPSHOT_FIRST : SNAPSHOT_GAP
@@ -167,7 +152,6 @@ export class Recorder extends Replica {
 
   override syncEnd(index: number, {bucket, epoch}: BucketEpoch): void {
     const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === index
-    if (isCurrent && this.#renewals.has(bucket)) return this.#renew(bucket)
     if (!isCurrent || this.#isAdrift[bucket] === 1) return
     if (this.#renewing.delete(bucket)) this.renewed++
     else if (this.positions.state[bucket] !== LOG_BEGUN) return
@@ -184,7 +168,7 @@ export class Recorder extends Replica {
     if (isSame) this.#isAdrift[bucket] = 0
     else this.#drift(bucket)
     // AGREE means that the master has restarted its feed, which abandons any renewal.
-    this.#cancelRenewal(bucket)
+    this.#renewing.delete(bucket)
     if (isSame && positions.epoch[bucket] !== epoch) this.#line(LOG_EPOCH, {bucket, epoch, seq, code: 0})
     return isSame
   }
@@ -204,27 +188,7 @@ export class Recorder extends Replica {
 
   #drift(bucket: number): void {
     this.#isAdrift[bucket] = 1
-    this.#cancelRenewal(bucket)
-  }
-
-  #beginRenewal(line: LogLine): void {
-    if (this.level < LEVEL_OPEN_RENEWALS) return this.#renewals.begin(line.bucket)
-    this.#renewing.add(line.bucket)
-    this.#line(LOG_SNAPSHOT_BEGIN, line)
-  }
-
-  #cancelRenewal(bucket: number): void {
-    this.#renewals.cancel(bucket)
     this.#renewing.delete(bucket)
-  }
-
-  /** Writes the buffered renewal snapshot at the bucket's current position in the log. */
-  #renew(bucket: number): void {
-    const at = {bucket, epoch: this.positions.epoch[bucket]!, seq: this.positions.seq[bucket]!}
-    this.#line(LOG_SNAPSHOT_BEGIN, {...at, code: SNAPSHOT_RENEWED})
-    for (const part of this.#renewals.end(bucket)) this.mark = this.#sink.append(LOG_SNAPSHOT, part)
-    this.#line(LOG_SNAPSHOT_END, {...at, code: 0})
-    this.renewed++
   }
 
   #line(kind: number, line: LogLine): void {
@@ -250,7 +214,6 @@ export class Recorder extends Replica {
         refused.set(bucket, {bucket, epoch: this.fence[bucket]!, code: verdict})
       }
     })
-    this.#renewals.endMessage()
     if (taken > 0) this.mark = this.#sink.append(kind, taken === count ? body : this.#some(body))
     this.recordCount += taken
     return [...refused.values()]

@@ -212,7 +212,7 @@ export class ReplicaSets {
     const sending = links.flatMap((link) => [...link.lanes.sending])
     const fitsLog = bytesOf(rows) <= this.entryBytesMax
     const sorted =
-      !fitsLog || links.some((link) => link.takesParts)
+      !fitsLog || links.length > 0
         ? this.#sorter.sort(rows, sending, this.largeBytes)
         : {rest: rows, restRecords: recordCount, portions: []}
     if (fitsLog) this.journal?.changedRows(rows, ticket)

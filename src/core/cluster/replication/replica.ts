@@ -83,7 +83,7 @@ export class Replica {
   journal: Journal | null = null
   /** The recently received records, kept in case this node becomes master. Null if no peer can need them. */
   backlog: Backlog | null = null
-  /** True if the cluster's feature level allows stale copies in a node's own log. */
+  /** False until the node knows its cluster, because only then may it write today's formats. */
   keepsStale = false
   /** Injected bugs. */
   isFenceIgnored = false

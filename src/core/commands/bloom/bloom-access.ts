@@ -6,7 +6,7 @@ import {OP_PART_SET} from '../../../record/op.ts'
 import {ERR_WRONG_TYPE, type Context} from '../../execution/context.ts'
 import {TYPE_BLOOM, fullTypeOf} from '../../storage/keyspace/node.ts'
 import {HEAD_ID, aimAtPage} from '../../storage/types/bloom/bloom-parts.ts'
-import {hasModuleTypes, isKeyTooLong} from '../shared/arguments.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {ItemProbe} from './item-probe.ts'
 
 export const ERR_NOT_FOUND = 'ERR not found'
@@ -21,7 +21,7 @@ export function isFilter(c: Context, node: number): boolean {
 /** Takes the node of argument 1, or 0, and opens `probe` on it. False, with the error written, if it cannot be used. */
 export function openFilter(c: Context, node: number): boolean {
   c.node = node
-  if (node === 0) return hasModuleTypes(c) && !isKeyTooLong(c, 1)
+  if (node === 0) return !isKeyTooLong(c, 1)
   if (!isFilter(c, node)) c.fail(ERR_WRONG_TYPE)
   else if (probe.open(c)) return true
   else c.fail('ERR the Bloom filter is incomplete: wait until its import has ended, or delete it')

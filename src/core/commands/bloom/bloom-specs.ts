@@ -1,5 +1,4 @@
 /** The specs of the Bloom filter commands. `since` is the version of RedisBloom. */
-import {LEVEL_MODULE_TYPES} from '../../../base/feature-level.ts'
 import {
   GROW,
   GROW_FAST,
@@ -22,7 +21,6 @@ import type {CommandSpec} from '../../execution/command/command.ts'
 
 const {keyed} = specsOf('bloom', {
   complexity: 'O(K) for each item, where K is the number of hashes of all layers',
-  level: LEVEL_MODULE_TYPES,
 })
 const ITEM = text('item')
 const ADDS = oneKey('RW', 'access', 'insert')

@@ -6,7 +6,7 @@
  */
 import {assert} from '../../../base/assert.ts'
 import {BUCKET_COUNT, CLUSTER_CHANGE_BYTES_MAX, MEMORY_NEEDED_SHARE} from '../../../constants.ts'
-import {levelNeeded, parseEntry} from '../../cluster/map/entry.ts'
+import {parseEntry} from '../../cluster/map/entry.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {moveProblem} from '../../cluster/memory/forecasts.ts'
 import {selfOf, viewOf} from '../../execution/topology/view.ts'
@@ -68,9 +68,9 @@ export function change(c: Context): void {
 
 /** Databases that an operator moves do not follow their clients (database/locality.ts), until the next rebalance. */
 function proposePins({engine: {databases}}: Context, cluster: Cluster, entry: MapEntry): void {
-  const {level, members, catalog} = cluster.map
+  const {members, catalog} = cluster.map
   if (entry.type === 'rebalance' && catalog.pins.size > 0) cluster.propose({type: 'unpin'})
-  if (entry.type !== 'target' || level < levelNeeded('pin') || !members.some((member) => member?.standalonePort)) return
+  if (entry.type !== 'target' || !members.some((member) => member?.standalonePort)) return
   const ofDatabases = new Set(databases.indexes.map((index) => databases.of(index).bucket))
   const buckets = parseBuckets(entry.buckets)!.filter((bucket) => ofDatabases.has(bucket))
   if (buckets.length > 0) cluster.propose({type: 'pin', node: entry.node, buckets: formatBuckets(buckets)})
@@ -79,10 +79,6 @@ function proposePins({engine: {databases}}: Context, cluster: Cluster, entry: Ma
 /** The error if the entry is already certain to be refused; otherwise null. */
 function entryProblem(c: Context, entry: MapEntry): string | null {
   const {map} = viewOf(c.engine)
-  const needed = levelNeeded(entry.type)
-  if (needed > map.level) {
-    return `ERR '${entry.type}' needs feature level ${needed}, and the cluster is at ${map.level}: see kv cluster upgrade`
-  }
   if (!('node' in entry)) return null
   const member = map.member(entry.node)
   if (member === null) return `ERR Unknown node ${entry.node}`

@@ -22,7 +22,7 @@ export function recover(c: Context): void {
   if (c.argc !== 3 || c.request.len[2]! > CLUSTER_CHANGE_BYTES_MAX) return c.fail(ERR_SYNTAX)
   const entry = parseEntry(c.text(2))
   if (entry?.type !== 'given-up') return c.fail('ERR the entry does not say which nodes to remove')
-  const problem = goOnWithout(cluster, c.engine.events.stamped(entry, furthestMap(cluster)))
+  const problem = goOnWithout(cluster, c.engine.events.stamped(entry))
   if (problem !== null) return c.fail(`ERR ${problem}`)
   c.out.ok()
 }

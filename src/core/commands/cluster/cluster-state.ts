@@ -6,7 +6,6 @@
  * because a round visits every bucket.
  */
 import {awaitedNodes} from '../../cluster/events/awaited-nodes.ts'
-import {levelNeeded} from '../../cluster/map/entry.ts'
 import {memberLags} from '../../cluster/log-duty.ts'
 import {levelOf} from '../../../base/feature-level.ts'
 import {zoneOf} from '../../../base/zone.ts'
@@ -179,7 +178,7 @@ function membersLine(engine: ClusterPort, member: Member, moves: readonly Move[]
     ...(replicaPort !== undefined && {replicaPort}),
     ...(tlsPort !== undefined && {tlsPort}),
     ...(core && {core}),
-    ...(levelOf(incarnation) >= levelNeeded('stopping') && {hasDataDir: member.hasDataDir === true}),
+    hasDataDir: member.hasDataDir === true,
     level: levelOf(incarnation),
     role: cluster?.raft.leader === id ? 'leader' : isVoter ? 'voter' : 'learner',
     isVoter,

@@ -5,7 +5,6 @@
 import {CLIENT_EVENT_KINDS, type HistoryPage} from '../../../base/monitoring/cluster-event.ts'
 import {viewOf} from '../../execution/topology/view.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
-import {LEVEL_EVENTS} from '../../cluster/map/stamp.ts'
 import {clientText} from '../../cluster/events/wording.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -16,11 +15,10 @@ export function events(c: Context): void {
   if (c.argc > 3) return c.fail(ERR_SYNTAX)
   const after = c.argc === 3 ? c.integer(2) : 0
   if (Number.isNaN(after)) return c.fail(ERR_NOT_INTEGER)
-  const {clusterId, level, history, revision} = viewOf(c.engine).map
+  const {clusterId, history} = viewOf(c.engine).map
   const page: HistoryPage = {
     clusterId,
-    // A node that has no map yet does not know the level.
-    isKept: level >= LEVEL_EVENTS || revision === 0,
+    isKept: true,
     isCurrent: c.engine.cluster?.isInTouch ?? true,
     events: history.after(after),
   }

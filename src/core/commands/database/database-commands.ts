@@ -1,5 +1,4 @@
 /** The commands that only databases have, and the internal commands that nodes use to carry them out. */
-import {LEVEL_DATABASES} from '../../execution/database/databases.ts'
 import {SPREAD_COMMANDS} from './spread/spread-commands.ts'
 import {swapdb} from './swap.ts'
 import {dbtake, move} from './transfer.ts'
@@ -44,7 +43,6 @@ export const DATABASE_COMMANDS: readonly CommandSpec[] = [
     keys: {first: 1, last: 1, step: 1, flags: ['OW', 'update']},
     group: 'server',
     since: '7.2.4',
-    level: LEVEL_DATABASES,
     complexity: 'O(N) where N is the size of the value',
     summary: 'Between nodes: takes the value that MOVE or COPY brings from another database.',
     args: [

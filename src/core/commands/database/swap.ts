@@ -5,10 +5,9 @@
  */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'
-import {levelRefusal} from '../../execution/admission/redirects.ts'
 import {ERR_TOO_LONG} from '../../execution/context.ts'
 import {changeCatalog, newToken} from '../../execution/cluster-wide/catalog-change.ts'
-import {ERR_NO_SUCH_DATABASE, LEVEL_DATABASES} from '../../execution/database/databases.ts'
+import {ERR_NO_SUCH_DATABASE} from '../../execution/database/databases.ts'
 import {STEPS_PER_KEY, flushDatabases} from './flush.ts'
 import {DetachedValue} from './detached-value.ts'
 import {nameOf} from './walks.ts'
@@ -23,8 +22,6 @@ export function swapdb(c: Context): void {
   if ((first | 0) !== first) return c.fail('ERR invalid first DB index')
   if ((second | 0) !== second) return c.fail('ERR invalid second DB index')
   if (Math.min(first, second) < 0 || Math.max(first, second) >= databases.count) return c.fail(ERR_NO_SUCH_DATABASE)
-  const refusal = levelRefusal(c.engine, LEVEL_DATABASES)
-  if (refusal !== null) return c.fail(refusal)
   if (first === second) return c.out.ok()
   if ([first, second].some((index) => databases.of(index).tag === databases.convertingTag)) return c.fail(ERR_SPREADING)
   if (c.session.inTransaction) return swapKeys(c, [databases.of(first), databases.of(second)])

@@ -1,4 +1,4 @@
-/** PFADD, PFCOUNT and PFMERGE. Their values are strings to everything else, so they work at every feature level. */
+/** PFADD, PFCOUNT and PFMERGE. Their values are strings to everything else. */
 import {OP_SET_RANGE} from '../../../record/op.ts'
 import {writeRefusal} from '../../execution/admission/redirects.ts'
 import {isKeyTooLong} from '../shared/arguments.ts'

@@ -2,8 +2,8 @@
  * KVBATCH, which `kv proxy` and the client library call (protocol/kvbatch.ts). The batches themselves never reach a
  * handler: see routing/batch-receiver.ts.
  */
+import {LEVEL_OLDEST} from '../../../base/feature-level.ts'
 import {ERR_NO_MASTER, helloText, type NodeState} from '../../../protocol/kvbatch.ts'
-import {isWaiting} from '../../execution/topology/bucket-health.ts'
 import {selfOf} from '../../execution/topology/view.ts'
 import {newcomer, type Member} from '../../cluster/map/member.ts'
 import {helpReply} from '../shared/help.ts'
@@ -18,10 +18,9 @@ function hello(c: Context, more = ''): void {
   const {engine, session, out} = c
   const {databases, roles, cluster} = engine
   const {forwarding, onUnknownOutcome} = databases
-  const state = forwarding?.sendsBatches ? 'on' : roles.isPassing ? 'passing' : 'older'
-  // A node that has not joined may not know the feature level yet. `older` would make the sender give up its batches in
-  // doubt, and send writes without a header.
-  if (state === 'older' && isWaiting(engine)) return c.fail('LOADING This node has not joined its cluster yet')
+  const state = roles.isPassing ? 'passing' : 'on'
+  if (cluster !== null && cluster.map.level < LEVEL_OLDEST)
+    return c.fail('LOADING This node has not joined its cluster yet')
   forwarding?.takeBatches(session)
   out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}) + more)
 }

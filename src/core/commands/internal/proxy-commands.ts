@@ -1,5 +1,5 @@
 /** The handlers of the KVBATCH subcommands that only `kv proxy` calls (protocol/proxy-talk.ts). */
-import {LEVEL_10, LEVEL_NOTICES} from '../../../base/feature-level.ts'
+import {LEVEL_10} from '../../../base/feature-level.ts'
 import {DATABASE_PATIENCE_MS, OUT_OF_TOUCH_MS} from '../../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS} from '../../../protocol/client-limits.ts'
 import {parseCursor, type Cursor} from '../../../protocol/message-ids.ts'
@@ -14,7 +14,7 @@ const ERR_ONLY_PROXY = 'ERR only kv proxy sends this subcommand of KVBATCH, on a
 export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
   return {
     patienceMs: cluster?.stalls.patienceMs(cluster.now) ?? DATABASE_PATIENCE_MS,
-    hasNotices: databases.forwarding?.getsNotices ?? false,
+    hasNotices: databases.forwarding?.sendsBatches ?? false,
     missesMaster: databases.forwarding?.missesMaster ?? false,
     isCutOff: cluster !== null && !cluster.isGone && cluster.now > cluster.gate.leaseUntil + OUT_OF_TOUCH_MS,
     limits: host.clientLimits ?? DEFAULT_CLIENT_LIMITS,
@@ -53,12 +53,12 @@ export function replay(c: Context): void {
   if (session.proxyToken === null || session.subscriptions === null || c.argc > 5) return c.fail(ERR_ONLY_PROXY)
   const isHandedOver = session.isResubscribing
   session.isResubscribing = false
-  if (relay === null || cluster === null) return c.out.simple('unsure' satisfies Replay)
+  if (relay === null || cluster === null) return c.out.simple('gap' satisfies Replay)
   relay.settle()
   const cursor = allowedCursor(c)
   const takenAt = cluster.now - c.integer(3)
   const isWhole = cursor !== null && relay.reaches(cursor, takenAt, isHandedOver)
-  const outcome: Replay = !isWhole ? 'gap' : cluster.map.level < LEVEL_NOTICES ? 'unsure' : 'complete'
+  const outcome: Replay = isWhole ? 'complete' : 'gap'
   c.out.simple(outcome)
   // With a proof the cursor has every origin that had published, so all messages of the others are later.
   const since = c.argc === 5 ? Number.NEGATIVE_INFINITY : takenAt

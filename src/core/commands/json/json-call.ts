@@ -2,7 +2,7 @@
  * Runs a JSON command as a job. Its body reads drafts of the documents, plans its changes on them and writes its reply.
  * If the body throws a JsonError, that is the reply and nothing is stored. Otherwise all changes are stored together.
  */
-import {hasModuleTypes, isKeyTooLong} from '../shared/arguments.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {JSON_REPLY_BYTES_MAX} from '../../../constants.ts'
 import {Meter} from '../../../json/meter.ts'
 import {parsePath} from '../../../json/path/parse-path.ts'
@@ -34,7 +34,6 @@ export interface Matches {
 /** Runs the body on the command's keys. `hidesOtherTypes`: a key of another type counts as missing. */
 export function runJson(c: Context, body: JsonBody, hidesOtherTypes = false): void {
   const {command, request, types} = c
-  if (!hasModuleTypes(c)) return
   const isReadOnly = command.spec.flags.includes('readonly')
   const keys: (LockedKey | null)[] = []
   for (let i = command.firstKey, last = command.lastKeyOf(request); i <= last; i += command.keyStep) {

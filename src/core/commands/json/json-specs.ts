@@ -1,5 +1,4 @@
 /** The specs of the JSON commands. `since` is the version of RedisJSON. */
-import {LEVEL_MODULE_TYPES} from '../../../base/feature-level.ts'
 import {
   GROW,
   KEY,
@@ -24,7 +23,6 @@ import type {CommandSpec} from '../../execution/command/command.ts'
 
 const {spec, keyed} = specsOf('json', {
   complexity: 'O(N) where N is the size of what the path visits and the command changes',
-  level: LEVEL_MODULE_TYPES,
 })
 const PATH = text('path')
 const ANY_PATH = optional(PATH)

@@ -11,7 +11,7 @@ import {OP_PART_SET} from '../../../record/op.ts'
 import {EVENT_MODULE} from '../../storage/changes/events.ts'
 import {TYPE_JSON, fullTypeOf} from '../../storage/keyspace/node.ts'
 import {aimAtPiece} from '../../storage/types/json/json-type.ts'
-import {hasModuleTypes, isKeyTooLong} from '../shared/arguments.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import type {Context} from '../../execution/context.ts'
 
 const DOLLAR = 36
@@ -51,7 +51,7 @@ export function setWhole(c: Context): boolean {
   const {documents} = c.types
   const {argc, buf, off, len} = c.request
   if (argc !== 4 || len[3]! > documents.pieceBytes || rootPath(c) === 0) return false
-  if (!hasModuleTypes(c) || isKeyTooLong(c, 1)) return true
+  if (isKeyTooLong(c, 1)) return true
   const node = c.lookup(1)
   if (node !== 0 && (fullTypeOf(c.keyspace.memory, node) !== TYPE_JSON || documents.count(node) > 1)) return false
   const {out} = parser

@@ -27,10 +27,7 @@ import {
 } from '../shared/spec-builders.ts'
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag} from '../../execution/command/command.ts'
 
-/** The feature level from which nodes know lists. */
-const LEVEL = 5
-
-const {keyed} = specsOf('list', {complexity: 'O(1)', level: LEVEL})
+const {keyed} = specsOf('list', {complexity: 'O(1)'})
 
 const ELEMENT = text('element')
 const ELEMENTS = many(text('element'))

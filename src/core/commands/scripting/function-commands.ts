@@ -2,8 +2,6 @@
 import {matchesGlob} from '../../../base/glob.ts'
 import {CATALOG_LIBRARY_BYTES_MAX} from '../../../constants.ts'
 import {storedBytes} from '../../cluster/map/catalog.ts'
-import {levelNeeded} from '../../cluster/map/entry.ts'
-import {levelRefusal} from '../../execution/admission/redirects.ts'
 import {withHandlers, withSubcommands} from '../../execution/handlers.ts'
 import {helpReply} from '../shared/help.ts'
 import {subcommandSyntax} from '../../execution/admission/unknown.ts'
@@ -38,7 +36,7 @@ function changeLibraries(
   keep: (present: Libraries) => Libraries,
   answer?: (out: ReplyWriter) => void,
 ): void {
-  const {engine, session} = c
+  const {session} = c
   const token = newToken(c)
   let entry: Extract<CatalogEntry, {type: 'libraries'}> | null = null
   changeCatalog(
@@ -48,10 +46,7 @@ function changeLibraries(
       if (entry?.version === version) return entry
       const kept = new Set(keep(libraries))
       if (added.length === 0 && kept.size === libraries.length) return null
-      const refusal = session.inTransaction
-        ? 'ERR Command not allowed inside a transaction'
-        : levelRefusal(engine, levelNeeded('libraries'))
-      if (refusal !== null) throw new Refusal(refusal)
+      if (session.inTransaction) throw new Refusal('ERR Command not allowed inside a transaction')
       checkTogether([...kept, ...added])
       const removed = libraries.filter((library) => !kept.has(library)).map(({name}) => name)
       return (entry = {type: 'libraries', version, token, removed, added})

@@ -52,7 +52,6 @@ function sourceAt(c: Context, i: number): string | undefined {
 function load(c: Context): void {
   const {source, program} = scriptArgument(c, 2)
   const sha = program.name
-  if (!c.engine.scripting.hasCatalog) return c.out.bulkString(sha)
   changeCatalog(
     c,
     ({scripts, flushes}) =>
@@ -63,10 +62,10 @@ function load(c: Context): void {
 
 function flush(c: Context): void {
   if (!isFlushMode(c)) return c.fail('ERR SCRIPT FLUSH only support SYNC|ASYNC option')
-  const {cache, catalog, hasCatalog} = c.engine.scripting
+  const {cache, catalog} = c.engine.scripting
   const before = catalog.flushes
   cache.clear()
-  changeCatalog(c, ({flushes}) => (hasCatalog && flushes === before ? {type: 'scripts-flushed', flushes} : null))
+  changeCatalog(c, ({flushes}) => (flushes === before ? {type: 'scripts-flushed', flushes} : null))
 }
 
 function exists(c: Context): void {

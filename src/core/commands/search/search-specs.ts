@@ -2,7 +2,6 @@
  * The specs of the search commands. `since` is the version of RediSearch. A change of definitions writes no key and
  * leaves no receipt, so it lacks the flag `write`; categories.ts still counts it as one.
  */
-import {LEVEL_SEARCH} from '../../../base/feature-level.ts'
 import {FIELD_TYPES} from '../../../search/schema/schema.ts'
 import {
   COUNT,
@@ -23,7 +22,6 @@ import type {ArgumentSpec, CommandSpec} from '../../execution/command/command.ts
 
 const {spec} = specsOf('search', {complexity: 'O(1)'})
 const {spec: internal} = specsOf('server', {complexity: 'O(N) where N is the size of the result'})
-const level = LEVEL_SEARCH
 const DEFINES = ['noscript', 'no_multi'] as const
 const OF_MATCHES = 'O(N) where N is the number of documents that match a part of the query'
 
@@ -51,7 +49,6 @@ const QUERY_OPTIONS = [
 
 export const SEARCH_SPECS: readonly CommandSpec[] = [
   spec('ft.create', -3, [...DEFINES, 'denyoom'], '1.0.0', {
-    level,
     summary: 'Creates an index over hashes or JSON documents.',
     args: [
       INDEX,
@@ -63,7 +60,6 @@ export const SEARCH_SPECS: readonly CommandSpec[] = [
     ],
   }),
   spec('ft.alter', -6, [...DEFINES, 'denyoom'], '1.0.0', {
-    level,
     summary: 'Adds fields to an index, and builds it again.',
     args: [INDEX, word('SCHEMA'), word('ADD'), FIELDS],
   }),
@@ -142,7 +138,6 @@ export const SEARCH_SPECS: readonly CommandSpec[] = [
     args: [INDEX, text('buckets'), many(text('argument'))],
   }),
   internal('kvindexes', 3, ['admin', 'no_multi'], '7.2.4', {
-    level,
     summary: 'Installs the definitions of indexes for kv restore and kv migrate.',
     args: [oneOf('mode', 'ADD', 'SET', 'CHECK'), text('definitions')],
   }),

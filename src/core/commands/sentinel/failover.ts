@@ -3,7 +3,6 @@
  * one. No write is lost.
  */
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
-import {levelNeeded} from '../../cluster/map/entry.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {planMove} from '../../cluster/planner/manual-moves.ts'
 import {MASTER_BUCKET} from '../../execution/sentinel/deployment.ts'
@@ -43,6 +42,6 @@ function isAgreed({map}: Cluster, node: string): boolean {
 /** The pin keeps the database from following its remaining clients back. */
 function propose(cluster: Cluster, node: string): void {
   const {map} = cluster
-  if (map.level >= levelNeeded('pin')) cluster.propose({type: 'pin', node, buckets: formatBuckets([MASTER_BUCKET])})
+  cluster.propose({type: 'pin', node, buckets: formatBuckets([MASTER_BUCKET])})
   for (const entry of planMove(map, [MASTER_BUCKET], node).entries) cluster.propose(entry)
 }

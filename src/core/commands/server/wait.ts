@@ -7,10 +7,8 @@
  * replicas, but not for more than the cluster would ever make: Redisson asks for as many as INFO lists, which on the
  * cluster port is every node that has a copy of any bucket of this one.
  */
-import {levelRefusal} from '../../execution/admission/redirects.ts'
 import {viewOf} from '../../execution/topology/view.ts'
 import {waitsOnMasters} from '../database/spread/whole.ts'
-import {LEVEL_FSYNC} from '../../cluster/peer/message.ts'
 import {isDurable} from '../../cluster/replication/disk-syncs.ts'
 import {ERR_NOT_INTEGER} from '../../execution/context.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
@@ -66,8 +64,6 @@ export function waitaof(c: Context): void {
   const {cluster} = engine
   if (local === 1 && !cluster?.journal?.isOn)
     return c.fail('ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.')
-  const refusal = asked > 0 ? levelRefusal(engine, LEVEL_FSYNC) : null
-  if (refusal !== null) return c.fail(refusal)
   if (!cluster || !mayBlock(c)) return writeDisks(c.out, 0, 0)
   const replicas = attainable(cluster, asked)
   const wanted = {replicas, disks: replicas}
@@ -86,10 +82,7 @@ function writeDisks(out: ReplyWriter, local: number, replicas: number): void {
 }
 
 /** Returns a function that counts the disks with the writes: this node's, and those of replicas. */
-function diskCounter(
-  {syncs, journal, links, map, selfIndex}: Cluster,
-  writes: Writes,
-): () => readonly [number, number] {
+function diskCounter({syncs, journal, links, selfIndex}: Cluster, writes: Writes): () => readonly [number, number] {
   let mark: number | undefined
   let question: number | undefined
   const hasSynced = (index: number): boolean => {
@@ -99,7 +92,7 @@ function diskCounter(
     return link !== null && question !== undefined && syncs.isAnswered(link, question)
   }
   return () => {
-    if (writes.areAcknowledged() && map.level >= LEVEL_FSYNC) question ??= syncs.newQuestion()
+    if (writes.areAcknowledged()) question ??= syncs.newQuestion()
     mark ??= journal?.sync() ?? 0
     return [Number(isDurable(journal, mark)), writes.fewestReplicas(hasSynced)]
   }

@@ -34,10 +34,8 @@ const EACH_MEMBER = 'O(N) where N is the number of members given.'
 const WHOLE_SET = 'O(N) where N is the number of members of the set.'
 const ALL_SETS = 'O(N) where N is the number of members of all sets.'
 const SMALLEST = 'O(N*M) where N is the number of members of the smallest set and M the number of sets.'
-/** Below this feature level, other nodes cannot read the records of sets. */
-const LEVEL_OF_SETS = 5
 
-const {keyed} = specsOf('set', {complexity: 'O(1)', level: LEVEL_OF_SETS})
+const {keyed} = specsOf('set', {complexity: 'O(1)'})
 
 const ALL_KEYS = allKeys('RO', 'access')
 const STORED_KEYS: KeySpec = {...ALL_KEYS, flagsOfEach: [['OW', 'update']]}

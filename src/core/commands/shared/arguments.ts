@@ -1,8 +1,6 @@
 /** Argument helpers that several command families share. */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {ERR_TOO_LONG} from '../../execution/context.ts'
-import {LEVEL_MODULE_TYPES} from '../../../base/feature-level.ts'
-import {levelRefusal} from '../../execution/admission/redirects.ts'
 import type {Context} from '../../execution/context.ts'
 
 /** True (and the error is written) if the key that is argument `i` is longer than a key may be. */
@@ -16,11 +14,4 @@ export function isKeyTooLong(c: Context, i: number): boolean {
 export function refuse(c: Context, error: string): null {
   c.fail(error)
   return null
-}
-
-/** False, with the error written, while the cluster may have nodes that know no JSON or Bloom filters. */
-export function hasModuleTypes(c: Context): boolean {
-  const refusal = levelRefusal(c.engine, LEVEL_MODULE_TYPES)
-  if (refusal !== null) c.fail(refusal)
-  return refusal === null
 }

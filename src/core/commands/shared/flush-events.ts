@@ -7,9 +7,8 @@ import {NO_TAG, tagBucket} from '../../../base/database-tag.ts'
 import {LEVEL_10} from '../../../base/feature-level.ts'
 import {printable} from '../../../base/monitoring/printable.ts'
 import {ownerOfKeys} from '../../../base/keys/key-owner.ts'
-import {LEVEL_FLUSH_MARKS, dropIdOf} from '../../../record/flush-mark.ts'
+import {dropIdOf} from '../../../record/flush-mark.ts'
 import {formatPosition} from '../../../record/log-position.ts'
-import {LEVEL_RESTORE} from '../../../protocol/restore.ts'
 import {logsOf} from '../../execution/undo/logs-of.ts'
 import {servedKeys} from '../../execution/sizes/served-keys.ts'
 import {clientText, countText} from '../../cluster/events/wording.ts'
@@ -23,13 +22,13 @@ const NAME_CHARS_MAX = 200
 /** One FLUSHDB or FLUSHALL request. */
 export interface Flush {
   readonly by: string
-  /** Absent without a cluster, and below the feature level. */
+  /** Absent without a cluster. */
   readonly flushId?: string
 }
 
 export function newFlush({engine, session}: Context): Flush {
   const by = clientText(session)
-  if ((engine.cluster?.map.level ?? 0) < LEVEL_FLUSH_MARKS) return {by}
+  if (engine.cluster === null) return {by}
   const random = Math.floor(engine.chance() * 2 ** 32).toString(16)
   return {by, flushId: engine.nodeId.slice(0, 8) + random.padStart(8, '0')}
 }
@@ -107,5 +106,5 @@ export function marksDrops({cluster}: CommandPort): boolean {
 }
 
 function report({events}: CommandPort, facts: Omit<EventFacts, 'kind'>): void {
-  events.report({kind: 'flush', ...facts}, LEVEL_RESTORE)
+  events.report({kind: 'flush', ...facts})
 }

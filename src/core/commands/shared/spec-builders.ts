@@ -27,18 +27,11 @@ export interface Family {
   ) => CommandSpec
 }
 
-/**
- * The builders for the commands of one group. `complexity` is the default; `level` is the feature level that the
- * group's writes need.
- */
-export function specsOf(
-  group: CommandGroup,
-  {complexity, level}: Pick<CommandSpec, 'complexity' | 'level'> = {},
-): Family {
+/** The builders for the commands of one group. `complexity` is the default. */
+export function specsOf(group: CommandGroup, {complexity}: Pick<CommandSpec, 'complexity'> = {}): Family {
   const spec: Family['spec'] = (name, arity, flags, since, details) => ({
     ...{name, arity, flags, group, since},
     ...(complexity !== undefined && {complexity}),
-    ...(level !== undefined && flags.includes('write') && {level}),
     ...details,
   })
   return {

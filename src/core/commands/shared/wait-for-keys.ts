@@ -46,6 +46,6 @@ export function waitForKeys(c: Context, type: number, until: number, group?: str
   for (let at = command.firstKeyOf(request); at <= last; at += command.keyStep) {
     keys.push(buf.subarray(off[at], off[at]! + len[at]!))
   }
-  const waitedMs = (session.batch ?? session.attempt)?.waitedMs ?? 0
+  const waitedMs = session.batch?.waitedMs ?? 0
   c.engine.blocking.wait({session, command, request, bucket, type, until: until - waitedMs, group}, keys, c.now)
 }

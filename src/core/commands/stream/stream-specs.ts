@@ -30,8 +30,6 @@ import {
 } from '../shared/spec-builders.ts'
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag} from '../../execution/command/command.ts'
 
-/** Below this feature level, other nodes cannot read the records of streams. */
-const LEVEL = 5
 const GROUP = text('group')
 const CONSUMER = text('consumer')
 const ID = text('id')
@@ -61,7 +59,7 @@ const STREAMS = after('STREAMS', block('streams', KEYS, IDS))
 const EACH = 'O(log(N)) for each entry, where N is the number of entries of the stream.'
 const RANGE = 'O(log(N)+M) where M is the number of entries given.'
 
-const {spec, keyed} = specsOf('stream', {complexity: EACH, level: LEVEL})
+const {spec, keyed} = specsOf('stream', {complexity: EACH})
 
 /** The spec of a subcommand, whose key follows its name. */
 function sub(

@@ -4,7 +4,6 @@
  * block is copied to a larger one by a job.
  */
 import {OP_SET_RANGE, RANGE_OFFSET_BYTES} from '../../../record/op.ts'
-import {levelRefusal} from '../../execution/admission/redirects.ts'
 import {startSteps} from '../../execution/running/generator-job.ts'
 import {LockedKey} from '../../execution/running/locked-key.ts'
 import {EVENT_STRING} from '../../storage/changes/events.ts'
@@ -20,8 +19,6 @@ import type {Steps} from '../../execution/running/generator-job.ts'
 const STRING_WHOLE_RECORD_BYTES_MAX = 256
 /** A longer string that outgrows its block is copied in steps. */
 const STRING_COPY_BYTES_MAX = 512 * 1024
-/** Below this feature level, other nodes do not know SET_RANGE. */
-const LEVEL = 5
 /**
  * The bytes that are copied between two checks of the budget, and their cost. The target memory is not yet paged in.
  */
@@ -84,7 +81,7 @@ export function editString(
 export function applyEdit(engine: CommandPort, change: Change, edit: StringEdit): void {
   const {effects, keyspace} = engine
   const shrinks = change.node !== 0 && edit.length < valueLength(keyspace.memory, change.node)
-  if (shrinks || edit.length <= STRING_WHOLE_RECORD_BYTES_MAX || levelRefusal(engine, LEVEL) !== null) {
+  if (shrinks || edit.length <= STRING_WHOLE_RECORD_BYTES_MAX) {
     return applyAsWhole(engine, change, edit)
   }
   const {key, keyOff, keyLen} = change

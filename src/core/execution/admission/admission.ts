@@ -7,7 +7,7 @@
 import {denial, userOf} from './guard.ts'
 import {isNodeTalk} from './node-talk.ts'
 import {disabledError} from '../acl/restrictions.ts'
-import {levelRefusal, movedError, movedTo, readsReplica, writeRefusal} from './redirects.ts'
+import {movedError, movedTo, readsReplica, writeRefusal} from './redirects.ts'
 import {
   IS_DENY_OOM,
   IS_FOR_SUBSCRIBERS,
@@ -24,7 +24,7 @@ import {
 import {ELSEWHERE, ERR_OUT_OF_MEMORY, PARKED} from '../context.ts'
 import {isOpenSentinelTalk} from './sentinel-access.ts'
 import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './unknown.ts'
-import {LEVEL_DATABASES, ERR_NO_CLUSTER} from '../database/databases.ts'
+import {ERR_NO_CLUSTER} from '../database/databases.ts'
 import {eachQueued, enterDatabase, isMasterHere} from './enter-database.ts'
 import {declaresNoWrites} from '../script/no-writes.ts'
 import {REFUSE, RUN} from '../waiting/pause.ts'
@@ -75,7 +75,7 @@ export function admit(c: Context, found: Command): boolean {
   if (engine.eviction.isOver && !findsRoom(c, isQueued)) return false
   // For a write that is queued on the standalone port, the database's master makes the write checks at EXEC.
   const isWrite = (bits & IS_WRITE) !== 0 && !(isQueued && session.database !== NO_DATABASE)
-  const refusal = levelRefusal(engine, command.level) ?? (isWrite ? writeRefusal(engine, c.bucket) : null)
+  const refusal = isWrite ? writeRefusal(engine, c.bucket) : null
   if (refusal !== null) return refuse(c, refusal)
   if (session.subscriptions !== null && session.proto === 2 && (bits & IS_FOR_SUBSCRIBERS) === 0) {
     return refuseOrAbort(c, onlyForSubscribers(command))
@@ -238,27 +238,14 @@ function walksIntoHold(c: Context, {bits, firstKey}: Command): boolean {
 }
 
 function routeToDatabase(c: Context, command: Command): boolean {
-  const refusal = (command.bits & USES_DATABASE) === 0 ? clusterRefusal(c, command) : databaseRefusal(c)
+  const refusal = (command.bits & USES_DATABASE) === 0 ? clusterRefusal(c, command) : null
   if (refusal !== null) return refuse(c, refusal)
   if (!enterDatabase(c, command)) return false
   const {bucket} = c
   const {parking} = c.engine
-  const {attempt} = c.session
-  if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request))
-    return attempt === null || c.engine.receiptKeys.admit(c, attempt)
+  if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request)) return true
   if (command.fullName === 'dbtake' && c.is(4, 'MOVE')) return refuse(c, ERR_IN_USE)
-  // BUSY implies that the request has not run, so first look for the receipt of an earlier attempt.
-  if (attempt !== null && parking.holderOf(bucket) && !c.engine.receiptKeys.admit(c, attempt)) return false
   return !parkOrRefuse(c, bucket)
-}
-
-/**
- * Refuses databases below their feature level. A node that is not admitted yet refuses nothing, because it may not know
- * the cluster's level.
- */
-function databaseRefusal({engine}: Context): string | null {
-  const refusal = levelRefusal(engine, LEVEL_DATABASES)
-  return refusal !== null && engine.cluster!.isAdmitted ? refusal : null
 }
 
 function clusterRefusal({session, engine}: Context, {spec, fullName}: Command): string | null {

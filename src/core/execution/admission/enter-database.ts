@@ -3,14 +3,7 @@
  * its client's entry node. A transaction is also queued on the entry node, and goes to the master as a whole. Keys have
  * their tag only while their command runs or is blocked on them.
  */
-import {
-  CROSSES_DATABASES,
-  IS_ADMIN,
-  IS_BLOCKING,
-  IS_TRANSACTION_CONTROL,
-  USES_DATABASE,
-  mayWrite,
-} from '../command/command.ts'
+import {CROSSES_DATABASES, IS_ADMIN, IS_TRANSACTION_CONTROL, USES_DATABASE, mayWrite} from '../command/command.ts'
 import {ELSEWHERE, PARKED} from '../context.ts'
 import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'
 import {conversionVerdict} from '../database/conversion.ts'
@@ -44,7 +37,6 @@ export function enterDatabase(c: Context, command: Command): boolean {
   if (session.subscriptions !== null && session.proto === 2) return true
   if ((bits & IS_TRANSACTION_CONTROL) !== 0) session.watchedDatabase = both(session.watchedDatabase, session.database)
   const database = engine.databases.of(session.database)
-  if ((bits & IS_BLOCKING) !== 0) database.hasQueue = true
   if (c.request.tag !== database.tag) c.request.bucket = -1
   if (database.isSpread && !engine.roles.isPassing) return enterSpread(c, command)
   if (session.isPassingOn || isElsewhere(engine.roles, database.bucket)) return sendOn(c)

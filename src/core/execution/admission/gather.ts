@@ -28,7 +28,7 @@ export function isGathered({fullName}: Command, {argc}: Request, {tracking, watc
 /** True if the request is a forwarded MGET over several buckets, and this master can read all of them now. */
 export function readsAllHere({session, engine, request}: Context, {fullName}: Command): boolean {
   const {roles, parking} = engine
-  const isPlain = session.batch === null && session.attempt === null && session.tracking === null
+  const isPlain = session.batch === null && session.tracking === null
   if (fullName !== 'mget' || session.entryNode === '' || !isPlain || roles.isCutOff) return false
   const {argc, buf, off, len} = request
   for (let i = 1; i < argc; i++) {

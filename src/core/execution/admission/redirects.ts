@@ -1,5 +1,4 @@
 /** The redirections and errors for a command whose keys this node does not serve. */
-import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
 import {ROLE_FOREIGN} from '../../cluster/replication/roles.ts'
@@ -69,12 +68,6 @@ export function refusedWrites(engine: ClusterPort): WriteRefusal[] {
     disk: isDiskBad && lacksDisk(engine, -1),
   }
   return WRITE_REFUSALS.filter((reason) => refusals[reason])
-}
-
-/** Returns an error if the cluster is below this feature level, or else null. */
-export function levelRefusal({cluster}: ClusterPort, level: number): string | null {
-  if (level === LEVEL_FIRST || !cluster || cluster.map.level >= level) return null
-  return `ERR this needs feature level ${level}, and the cluster is at ${cluster.map.level}: see kv cluster upgrade`
 }
 
 /** True if this error text comes from `writeRefusal`. */

@@ -2,9 +2,8 @@
  * Makes a change of users that no client waits for. The change takes effect on this node at once, and the node proposes
  * it until the cluster has agreed.
  */
+import {LEVEL_OLDEST} from '../../../base/feature-level.ts'
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
-import {levelNeeded} from '../../cluster/map/entry.ts'
-import {levelRefusal} from '../admission/redirects.ts'
 import {nodeContext} from './whole-cluster.ts'
 import {newToken} from './catalog-change.ts'
 import {usersEntry} from './change-users.ts'
@@ -25,7 +24,7 @@ export function amendUsers(engine: CommandPort, amendment: Amendment, onAgreed: 
         onAgreed()
         return () => undefined
       }
-      if (cluster.now - proposedAt < PROPOSAL_RETRY_MS || levelRefusal(engine, levelNeeded('users'))) return null
+      if (cluster.now - proposedAt < PROPOSAL_RETRY_MS || cluster.map.level < LEVEL_OLDEST) return null
       proposedAt = cluster.now
       cluster.propose(usersEntry(catalog, wanted, newToken(nodeContext(engine))), "the node's users file")
       return null

@@ -10,7 +10,6 @@ import type {CommandPort, Context} from '../context.ts'
 const EARLY_MS = 500
 /** How long a warning stays valid. The master repeats it at each tick. */
 const WARNED_MS = 1_000
-const LEVEL_BUSY_PING = 8
 
 const WARN = procedure('script-soon-busy', ({engine}) => void (engine.databases.busyWarnedAt = engine.now))
 const ASK = procedure('script-busy', ({engine}, bucket: number) => refusalOf(engine, bucket))
@@ -22,10 +21,10 @@ function refusalOf({parking}: CommandPort, bucket: number): string | null {
 }
 
 /** Called with each tick. */
-export function warnOfBusyScripts({scripting, calls, cluster, now}: CommandPort): void {
+export function warnOfBusyScripts({scripting, calls, now}: CommandPort): void {
   const {all, busyMs} = scripting.runner.running
   const isNear = busyMs > 0 && all.some(({startedAt}) => now - startedAt > busyMs - EARLY_MS)
-  if (!isNear || (cluster?.map.level ?? 0) < LEVEL_BUSY_PING) return
+  if (!isNear) return
   const peers = calls.peers.filter(({standalonePort}) => standalonePort !== undefined)
   calls.call(peers, WARN, null)
 }

@@ -29,7 +29,7 @@ export function changeCatalog(c: Context, plan: Plan, answer = OK): void {
   const entry = plan(scripting.catalog)
   if (cluster === null) applyAlone(c.engine, entry)
   // Another client may have made the same change a moment ago, and some nodes may still lack it.
-  const isDone = entry === null && (cluster === null || !scripting.hasCatalog || hasSpread(c, cluster))
+  const isDone = entry === null && (cluster === null || hasSpread(c, cluster))
   if (isDone || cluster === null) return answer(c.out)
   const change = new CatalogChange(cluster, plan, answer, clientText(c.session))
   if (!c.session.inTransaction) return c.answerWhen(change, 'work')

@@ -3,8 +3,6 @@
  * change.
  */
 import {DEFAULT_USER} from '../../../base/user-names.ts'
-import {levelNeeded} from '../../cluster/map/entry.ts'
-import {levelRefusal} from '../admission/redirects.ts'
 import {changeCatalog, newToken} from './catalog-change.ts'
 import {Refusal} from '../script/shebang.ts'
 import {STORED_DEFAULT, UserRules} from '../acl/user-rules.ts'
@@ -19,9 +17,7 @@ type Edit = (users: readonly StoredUser[]) => readonly StoredUser[] | string
 
 export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) => void): void {
   const {engine} = c
-  const refusal = levelRefusal(engine, levelNeeded('users'))
   if (engine.isLoading || engine.cluster?.isAdmitted === false) return c.fail('CLUSTERDOWN The cluster is down')
-  if (refusal !== null) return c.fail(refusal)
   const token = newToken(c)
   try {
     changeCatalog(

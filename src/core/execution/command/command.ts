@@ -3,7 +3,6 @@
  * how it is documented, and which function executes it. `COMMAND`, `COMMAND DOCS`, `COMMAND GETKEYS`, routing, arity
  * checks and the REPL's hints all read the same table.
  */
-import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {parseSafeInteger} from '../../../base/numbers.ts'
 import type {LatencyHistogram} from './latency-histogram.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -129,11 +128,6 @@ export interface CommandSpec {
   readonly formsKeys?: boolean
   readonly group: CommandGroup
   readonly since: string
-  /**
-   * The feature level that the cluster must have, because older nodes cannot read the command's records. The default is
-   * the first level.
-   */
-  readonly level?: number
   readonly summary: string
   readonly complexity?: string
   readonly tips?: readonly string[]
@@ -212,7 +206,6 @@ export class Command {
   /** The keyword that precedes the keys. Empty if the keys have fixed positions. */
   readonly after: string
   readonly destination: DestinationSpec | null
-  readonly level: number
   readonly run: Run | null
   readonly subcommands: ReadonlyMap<string, Command> | null
   /** The command's index among all commands and subcommands of its table. */
@@ -241,7 +234,6 @@ export class Command {
     this.keyStep = spec.keys?.step ?? 0
     this.countAt = spec.keys?.countAt ?? 0
     this.after = spec.keys?.after ?? ''
-    this.level = spec.level ?? LEVEL_FIRST
     this.run = spec.run ?? null
     this.subcommands = spec.subcommands
       ? new Map(spec.subcommands.map((sub) => [sub.name, new Command(sub, spec)]))

@@ -9,9 +9,6 @@ import {NO_NODE} from '../../cluster/map/layout.ts'
 import type {OnUnknownOutcome} from '../../../protocol/kvbatch.ts'
 import type {Forwarding} from './forwarding.ts'
 
-/** From this feature level on, all nodes accept forwarded sessions. */
-export const LEVEL_DATABASES = 5
-
 export const ERR_NO_CLUSTER = 'ERR This instance has cluster support disabled'
 export const ERR_NOT_INT32 = 'ERR value is out of range, value must between -2147483648 and 2147483647'
 export const ERR_NO_SUCH_DATABASE = 'ERR DB index is out of range'
@@ -22,8 +19,6 @@ export class Database {
   /** Negative for the spread database, which has no single bucket. */
   readonly bucket: number
   readonly isSpread: boolean
-  /** True once a client has sent this node a blocking command, such as BLPOP, for this database. */
-  hasQueue = false
   /** Counts of the requests served here recently, indexed by entry node (`Session.entryIndex`). */
   readonly requests = new Uint32Array(NO_NODE + 1)
 

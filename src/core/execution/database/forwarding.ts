@@ -13,10 +13,8 @@ export const PUT_BACK_NAME = 'kv-put-back'
 
 export interface Forwarding {
   readonly loop: EventLoop
-  /** False below feature level 8, and while requests go to the old server of a migration. */
+  /** False while requests go to the old server of a migration. */
   readonly sendsBatches: boolean
-  /** False below feature level 9, and during a migration. */
-  readonly getsNotices: boolean
   /** The index of the spread database, if its requests may take lanes now. */
   readonly laneDatabase: number | null
   /** True if this node cannot reach a master that the Raft leader is still in contact with. */

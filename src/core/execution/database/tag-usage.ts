@@ -4,11 +4,11 @@
  *
  * Hot path: a command costs one load, unless its bucket has a tag that its kind of client has not used yet.
  */
+import {LEVEL_10} from '../../../base/feature-level.ts'
 import {NO_TAG, tagBucket, tagOf} from '../../../base/database-tag.ts'
 import {NO_TAG_USERS, ownerOfKeys, withTagUsers} from '../../../base/keys/key-owner.ts'
 import {BUCKET_COUNT, DATABASES_MAX, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {selectableDatabases} from '../../cluster/catalog/recorded-config.ts'
-import {levelNeeded} from '../../cluster/map/entry.ts'
 import {IS_ADMIN, IS_DENY_OOM, type Command} from '../command/command.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import type {KeyOwners, TagUser, TagUsers} from '../../../base/keys/key-owner.ts'
@@ -97,7 +97,7 @@ export class TagUsage {
   /** Proposes what the catalog lacks. Must not be called during a command. */
   share(): void {
     const {cluster} = this.#engine
-    if (this.#unshared === NO_TAG_USERS || !cluster?.isAdmitted || cluster.map.level < levelNeeded('tag-users')) return
+    if (this.#unshared === NO_TAG_USERS || !cluster?.isAdmitted || cluster.map.level < LEVEL_10) return
     if (cluster.now - this.#proposedAt < PROPOSAL_RETRY_MS) return
     this.#proposedAt = cluster.now
     cluster.propose({type: 'tag-users', added: this.#unshared})

@@ -6,7 +6,6 @@
  *                                  this node discards its copy
  *   otherwise                      the process exits. Its next start reads the bucket from its log
  */
-import {levelNeeded} from '../../cluster/map/entry.ts'
 import {hasOtherAlive} from '../../cluster/map/member-loss.ts'
 import {dropRecords} from './drop-records.ts'
 import {ROLE_HANDING, type Roles} from '../../cluster/replication/roles.ts'
@@ -51,7 +50,7 @@ export class DamagedBuckets {
   /** True if other nodes can take over all damaged buckets. */
   get canHandOver(): boolean {
     const {cluster} = this.#node
-    if (cluster === null || cluster.map.level < levelNeeded('damaged')) return false
+    if (cluster === null) return false
     const {map, selfIndex} = cluster
     return [...this.#buckets].every(
       (bucket) => map.master[bucket] === selfIndex && hasOtherAlive(map, bucket, selfIndex),

@@ -13,7 +13,6 @@ import type {Events} from '../../cluster/events/events.ts'
 import type {Host} from '../host.ts'
 import type {Boundary, Fault} from '../../cluster/boundary.ts'
 
-const LEVEL_FAULTS = 8
 const OUTCOMES = {
   unchanged: 'No data was changed',
   'copy-dropped': 'The node gives up its half-changed copy',
@@ -101,7 +100,7 @@ export class Faults implements Boundary {
     this.count++
     stats.countError(reply)
     host.fault(error, place)
-    events.report({kind: 'fault', text: `${what}. ${OUTCOMES[cause]}`, cause}, LEVEL_FAULTS)
+    events.report({kind: 'fault', text: `${what}. ${OUTCOMES[cause]}`, cause})
     return `${reply} (see kv events)`
   }
 }

@@ -185,7 +185,7 @@ export class History {
   #addToIndex(index: Map<string, KeptMessage[]>, packet: KeptPacket): void {
     const {origin, first, frames, at} = packet
     this.#indexedBytes += sizeOf(packet)
-    for (const [i, message] of decodeFrames(frames, 'current').entries()) {
+    for (const [i, message] of decodeFrames(frames).entries()) {
       const channel = message.channel.toString('latin1')
       if (!index.has(channel)) index.set(channel, [])
       index.get(channel)!.push({origin, number: first + i, message, at, rank: this.#rank++})

@@ -4,8 +4,7 @@
  *   channelLength u32, messageLength u32, run u8, [id], [publisher, generation u32], channel, message
  *
  * The two highest bits of channelLength are the audience. `run` is 0 without an id, 1 in the first attempt of a
- * request, and 2 in a later one, plus 4 with a publisher. In the frames of nodes before 0.9, the channel follows the
- * lengths.
+ * request, and 2 in a later one, plus 4 with a publisher.
  */
 import {MESSAGE_ID_BYTES, type Publisher} from '../../../protocol/message-ids.ts'
 
@@ -37,33 +36,26 @@ export interface Message {
   readonly publisher: Publisher | null
 }
 
-export type FrameFormat = 'current' | 'older'
-
-export function encodeFrame(
-  {channel, payload, audience, id, isRepeat, publisher}: Message,
-  format: FrameFormat,
-): Buffer {
-  const channelAt = LENGTHS_BYTES + (format === 'older' ? 0 : 1 + id.length + (publisher ? PUBLISHER_BYTES : 0))
+export function encodeFrame({channel, payload, audience, id, isRepeat, publisher}: Message): Buffer {
+  const channelAt = LENGTHS_BYTES + 1 + id.length + (publisher ? PUBLISHER_BYTES : 0)
   const frame = Buffer.allocUnsafe(channelAt + channel.length + payload.length)
   frame.writeInt32LE(channel.length | (audience << AUDIENCE_SHIFT), 0)
   frame.writeUInt32LE(payload.length, 4)
-  if (format === 'current') {
-    frame[LENGTHS_BYTES] = id === '' ? 0 : (isRepeat ? LATER_RUN : FIRST_RUN) | (publisher ? HAS_PUBLISHER : 0)
-    if (id !== '') frame.write(id + (publisher?.id ?? ''), LENGTHS_BYTES + 1, 'latin1')
-    if (publisher) frame.writeUInt32LE(publisher.generation, channelAt - GENERATION_BYTES)
-  }
+  frame[LENGTHS_BYTES] = id === '' ? 0 : (isRepeat ? LATER_RUN : FIRST_RUN) | (publisher ? HAS_PUBLISHER : 0)
+  if (id !== '') frame.write(id + (publisher?.id ?? ''), LENGTHS_BYTES + 1, 'latin1')
+  if (publisher) frame.writeUInt32LE(publisher.generation, channelAt - GENERATION_BYTES)
   frame.set(channel, channelAt)
   frame.set(payload, channelAt + channel.length)
   return frame
 }
 
 /** Decodes frames without copying: the messages point into `frames`. A truncated last frame is skipped. */
-export function decodeFrames(frames: Buffer, format: FrameFormat): Message[] {
+export function decodeFrames(frames: Buffer): Message[] {
   const messages: Message[] = []
-  const headBytes = LENGTHS_BYTES + (format === 'older' ? 0 : 1)
+  const headBytes = LENGTHS_BYTES + 1
   for (let at = 0; at + headBytes <= frames.length;) {
     const word = frames.readInt32LE(at)
-    const run = format === 'older' ? 0 : frames[at + LENGTHS_BYTES]!
+    const run = frames[at + LENGTHS_BYTES]!
     const publisherAt = at + headBytes + (run === 0 ? 0 : MESSAGE_ID_BYTES)
     const channelAt = publisherAt + (run & HAS_PUBLISHER ? PUBLISHER_BYTES : 0)
     const payloadAt = channelAt + (word & LENGTH_MASK)

@@ -6,7 +6,6 @@
  *
  *   NUMBERED   the number of the first message f64, then frames (message.ts). An empty one is sent every second
  *   RELAYED    the same with a head (holdings.ts), for the messages themselves from feature level 10 on
- *   PUBLISH    frames in the older format, for nodes before 0.9
  *
  * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing, unless they have a
  * standalone port. A node that has left the cluster takes part until it disconnects, because it still has clients.
@@ -14,20 +13,13 @@
  * Channel and message together may have 32 MB, which is Redis' limit for a subscriber's output. A larger packet would
  * delay heartbeats.
  */
-import {LEVEL_10, LEVEL_NOTICES, levelOf} from '../../../base/feature-level.ts'
+import {LEVEL_10, levelOf} from '../../../base/feature-level.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
 import {incarnationTag, type Link} from '../../cluster/peer/link.ts'
-import {
-  MESSAGE_FETCH,
-  MESSAGE_RELAYED,
-  MESSAGE_HOLDINGS,
-  MESSAGE_NUMBERED,
-  MESSAGE_PUBLISH,
-} from '../../cluster/peer/message.ts'
-import {LEVEL_DATABASES} from '../database/databases.ts'
+import {MESSAGE_FETCH, MESSAGE_RELAYED, MESSAGE_HOLDINGS, MESSAGE_NUMBERED} from '../../cluster/peer/message.ts'
 import {HISTORY_BYTES_MAX, HISTORY_MS, History} from './history.ts'
 import {NUMBER_BYTES, RELAYED_BYTES, decodeRelayed, encodeRelayed} from './holdings.ts'
-import {TO_ALL, TO_STANDALONE, decodeFrames, encodeFrame, type Message} from './message.ts'
+import {TO_STANDALONE, decodeFrames, encodeFrame, type Message} from './message.ts'
 import {Repair, originsIn, type Repaired} from './repair.ts'
 import {Roster, hasSubscribers} from './roster.ts'
 import type {Cursor, Place} from '../../../protocol/message-ids.ts'
@@ -111,7 +103,7 @@ export class PeerRelay implements Relay, Repaired {
     const {self} = this.#c
     const now = this.#c.now()
     const isMet = ({incarnation}: {incarnation: string}): boolean =>
-      levelOf(incarnation) < LEVEL_NOTICES || this.history.lastOf(incarnationTag(incarnation)) !== undefined
+      this.history.lastOf(incarnationTag(incarnation)) !== undefined
     const map = this.#c.map()
     const hasMetAll =
       map.member(self.id)?.incarnation === self.incarnation &&
@@ -126,7 +118,6 @@ export class PeerRelay implements Relay, Repaired {
   }
 
   publish(message: Message, publisher: Session | null): Place | null {
-    if (message.audience !== TO_ALL && this.#c.map().level < LEVEL_DATABASES) return null
     if (this.#bytes === 0) this.#hasPeers = this.peers().length > 0
     const number = ++this.#lastNumber
     if (this.#bytes === 0 && !this.#hasPeers && !this.isProxied && this.#c.standing() !== 'starting') return null
@@ -134,7 +125,7 @@ export class PeerRelay implements Relay, Repaired {
     const isHeard = message.audience !== TO_STANDALONE || this.roster.hearsWrites
     if (publisher !== null && this.#hasPeers && this.#repairs && isHeard)
       publisher.awaitedMessage = this.#lastAwaited = number
-    const frame = encodeFrame(message, 'current')
+    const frame = encodeFrame(message)
     this.#gathered.push(frame)
     this.#bytes += frame.length
     if (this.#bytes >= RELAY_GATHER_BYTES) this.sendMessages()
@@ -204,8 +195,7 @@ export class PeerRelay implements Relay, Repaired {
       const link = this.#c.links.connectedTo(id)
       if (!link || this.#c.host.queuedBytes(id) > RELAY_QUEUE_BYTES_MAX) this.dropped++
       else if (this.#repairs && levelOf(link.incarnation) >= LEVEL_10) link.sendLoose(MESSAGE_RELAYED, body)
-      else if (takesNumbers(link)) link.sendLoose(MESSAGE_NUMBERED, body.subarray(RELAYED_BYTES))
-      else link.sendLoose(MESSAGE_PUBLISH, olderPacket(body.subarray(RELAYED_BYTES)))
+      else link.sendLoose(MESSAGE_NUMBERED, body.subarray(RELAYED_BYTES))
     }
   }
 
@@ -242,7 +232,6 @@ export class PeerRelay implements Relay, Repaired {
   /** Sends an empty packet. It shows the peer that messages reach it, and whether it has missed the last ones. */
   #greet(link: Link): void {
     this.#greeted.add(link)
-    if (!takesNumbers(link)) return
     this.sendMessages()
     link.sendLoose(MESSAGE_NUMBERED, this.#takePacket().subarray(RELAYED_BYTES))
   }
@@ -260,8 +249,7 @@ export class PeerRelay implements Relay, Repaired {
 
   /** Takes a peer's packet, and delivers the messages in it to the subscribers of this node. */
   receive(link: Link, type: number, body: Buffer): void {
-    if (type === MESSAGE_PUBLISH) for (const one of decodeFrames(body, 'older')) this.#pubsub.deliver(one, null)
-    else if (type === MESSAGE_HOLDINGS) this.#repair.takeReport(link, body)
+    if (type === MESSAGE_HOLDINGS) this.#repair.takeReport(link, body)
     else if (type === MESSAGE_FETCH) this.#repair.answerFetch(link, body)
     else if (type === MESSAGE_RELAYED) this.#receiveRelayed(link, body)
     else this.#receiveNumbered(incarnationTag(link.incarnation), body)
@@ -299,18 +287,10 @@ export class PeerRelay implements Relay, Repaired {
     let frames = body.subarray(NUMBER_BYTES)
     // Fetched messages may overlap with those that have arrived meanwhile.
     const next = Math.max(first, expected)
-    const messages = decodeFrames(frames, 'current').slice(next - first)
-    if (next > first) frames = Buffer.concat(messages.map((message) => encodeFrame(message, 'current')))
+    const messages = decodeFrames(frames).slice(next - first)
+    if (next > first) frames = Buffer.concat(messages.map((message) => encodeFrame(message)))
     history.add({origin, first: next, count: messages.length, frames}, this.#c.now())
     for (const [i, message] of messages.entries()) this.#pubsub.deliver(message, {origin, number: next + i})
     return messages.length > 0
   }
-}
-
-function takesNumbers({incarnation}: Link): boolean {
-  return levelOf(incarnation) >= LEVEL_NOTICES
-}
-
-function olderPacket(body: Buffer): Buffer {
-  return Buffer.concat(decodeFrames(body.subarray(NUMBER_BYTES), 'current').map((one) => encodeFrame(one, 'older')))
 }

@@ -10,10 +10,8 @@
  *
  * The packets are loose. One without names is sent periodically, so that the loss of the last packet is detected too.
  */
-import {LEVEL_NOTICES} from '../../../base/feature-level.ts'
 import {matchesGlob} from '../../../base/glob.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
-import {LEVEL_DATABASES} from '../database/databases.ts'
 import {MESSAGE_SUBSCRIBERS} from '../../cluster/peer/message.ts'
 import {PATTERN, hearsWrites} from '../session/subscriptions.ts'
 import {MovingSubscribers} from './moving-subscribers.ts'
@@ -126,7 +124,7 @@ export class Roster {
 
   /** Call this in the turn in which a moving subscriber ends or restores the subscription on this node. */
   noteMove(kind: Kind, name: string, change: number): void {
-    if (this.#peers.length === 0 || this.#c.map().level < LEVEL_NOTICES) return
+    if (this.#peers.length === 0) return
     this.#moving.add(kind, name, change, this.#now)
     this.#moved[kind]!.set(name, (this.#moved[kind]!.get(name) ?? 0) + change)
   }
@@ -136,9 +134,9 @@ export class Roster {
     this.#now = now
     this.#moving.expire(now)
     const map = this.#c.map()
-    const {members, level} = map
+    const {members} = map
     const former = this.#peers.filter(({isConnected, peerId}) => isConnected && this.#c.links.isFormer(peerId, map))
-    const isWanted = level >= LEVEL_DATABASES && members.some((member) => member?.standalonePort !== undefined)
+    const isWanted = members.some((member) => member?.standalonePort !== undefined)
     const current = (isWanted ? members : []).flatMap((member) => {
       const link = member && !member.isDown && hasSubscribers(member) && this.#c.links.ofMember(member.index)
       return link && link.isConnected ? [link] : []

@@ -89,8 +89,7 @@ export class BlockedRequests implements BlockingPort {
       const denied = userOf(this.#engine, session).mayDoAll ? null : deniedNow(context)
       if (denied !== null) context.fail(`NOPERM ${denied}`)
       else if (session.batch !== null) session.batch.run(context, () => run(context))
-      else if (session.attempt === null) run(context)
-      else context.engine.receiptKeys.run(context, session.attempt, () => run(context))
+      else run(context)
       if (context.hasFailed) command.failedCalls++
     } catch (error) {
       if (!(error instanceof ReplyTooLargeError)) throw error

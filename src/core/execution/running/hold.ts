@@ -15,11 +15,9 @@
  */
 import {ReplyTooLargeError} from '../../../resp/reply-writer.ts'
 import {UncommittedRecords} from '../../storage/changes/uncommitted-records.ts'
-import {IS_READ_ONLY} from '../command/command.ts'
 import {Context, WAITING} from '../context.ts'
 import {LongReply} from './long-reply.ts'
 import type {RunningBatch} from '../session/running-batch.ts'
-import type {Attempt} from '../session/session.ts'
 import type {Holder, Job} from '../waiting/parking.ts'
 
 /** Reply pieces up to this size are copied, because a reference to one would keep a much larger buffer alive. */
@@ -62,7 +60,6 @@ class Hold implements Holder {
   readonly #reply: LongReply
   /** Null unless the request leaves a receipt. */
   readonly #batch: RunningBatch | null
-  readonly #attempt: Attempt | null
   readonly #tags: readonly number[]
   /** How many bytes the hold has added to the keyspace. */
   #grownBytes = 0
@@ -71,7 +68,6 @@ class Hold implements Holder {
 
   constructor({engine, session, out, now, command, pending}: Context, start: number, rest: Rest | null) {
     this.#rest = rest
-    this.#attempt = (command.bits & IS_READ_ONLY) === 0 ? session.attempt : null
     this.#batch = session.batch?.isWrite ? session.batch : null
     this.#batch?.hold()
     this.#tags = engine.databases.tags
@@ -81,10 +77,6 @@ class Hold implements Holder {
     this.#records = new UncommittedRecords(engine.effects)
     if (rest !== null) this.#records.takeOpenGroup()
     for (const bucket of this.#records.buckets) this.take(bucket)
-  }
-
-  get client(): string {
-    return this.#attempt?.client ?? ''
   }
 
   get isIdle(): boolean {
@@ -139,7 +131,6 @@ class Hold implements Holder {
     c.pending?.breakOff?.()
     this.#rest?.end(c)
     this.#batch?.release()
-    c.session.attempt = null
   }
 
   /**
@@ -202,13 +193,10 @@ class Hold implements Holder {
     const c = this.#c
     const {session, engine} = c
     this.#reply.begin(() => undefined)
-    if (this.#attempt !== null && !this.#isSentOn && this.#records.has(c.database!.bucket))
-      c.engine.receiptKeys.write(c, this.#attempt, this.pieces())
     if (this.#batch !== null && !this.#isSentOn && this.#records.has(this.#batch.bucket))
       this.#batch.record(this.pieces())
     this.#batch?.release()
     this.#rest?.end(c)
-    session.attempt = null
     // Clean up again: the transaction may have subscribed after its client disconnected.
     if (session.isGone) engine.leave(session)
     this.isDone = true

@@ -11,7 +11,7 @@ import {ERR_SCRIPT_CROSSES, WHOLE_DATABASE_COMMANDS, needsAllBuckets} from '../.
 import {bucketOfKeys, namesReceipt} from '../database/key-buckets.ts'
 import {fenceError, hasFence} from '../admission/fences.ts'
 import {keysRefusal, spreadBucketOf} from '../database/spread-buckets.ts'
-import {levelRefusal, writeRefusal} from '../admission/redirects.ts'
+import {writeRefusal} from '../admission/redirects.ts'
 import {
   IS_DENY_OOM,
   IS_NO_SCRIPT,
@@ -317,10 +317,9 @@ export class Calls implements CallServer {
    * Checks whether the script may write. As in Redis, a script that has already written is not stopped for lack of
    * memory.
    */
-  #beforeWrite({bits, level}: Command): string | null {
+  #beforeWrite({bits}: Command): string | null {
     const engine = this.#engine
-    const refusal = levelRefusal(engine, level)
-    if (refusal !== null || this.#hasWritten) return refusal
+    if (this.#hasWritten) return null
     const problem = this.#isFull && (bits & IS_DENY_OOM) !== 0 ? ERR_OUT_OF_MEMORY : writeRefusal(engine, this.bucket)
     if (problem !== null) return problem
     if (!this.#isLong) engine.effects.beginTentative(this.bucket, this.undo)

@@ -3,7 +3,6 @@
  * background and a few at a time, so that a client that never repeats a script cannot flood the Raft log.
  */
 import {Catalog} from '../../cluster/map/catalog.ts'
-import {levelNeeded} from '../../cluster/map/entry.ts'
 import {scriptProgram} from './program.ts'
 import {Libraries} from './libraries.ts'
 import {ScriptCache} from './script-cache.ts'
@@ -50,11 +49,6 @@ export class Scripting<Caller> {
 
   get catalog(): Catalog {
     return this.#engine.cluster?.map.catalog ?? this.#ownCatalog
-  }
-
-  /** False if the cluster's feature level has no catalog. Scripts then stay on the node that received them. */
-  get hasCatalog(): boolean {
-    return (this.#engine.cluster?.map.level ?? Infinity) >= levelNeeded('scripts')
   }
 
   /** The cache of compiled scripts. It is cleared first if SCRIPT FLUSH has run on any node. */
@@ -115,13 +109,7 @@ export class Scripting<Caller> {
     this.runner.running.tick(now)
     this.libraries.follow(this.catalog.libraries)
     const {cluster} = this.#engine
-    if (
-      this.#unshared.size === 0 ||
-      !cluster?.hasLease ||
-      !this.hasCatalog ||
-      cluster.now - this.#sharedAt < SCRIPT_SHARE_MS
-    )
-      return
+    if (this.#unshared.size === 0 || !cluster?.hasLease || cluster.now - this.#sharedAt < SCRIPT_SHARE_MS) return
     const scripts = this.#nextToShare()
     if (scripts.length === 0) return
     this.#sharedAt = cluster.now

@@ -13,8 +13,6 @@ import type {Forwarding} from '../database/forwarding.ts'
 import type {PeerCalls, Procedure} from '../../cluster/peer/calls.ts'
 import type {Instance} from './deployment.ts'
 
-const LEVEL_HOLD_CLIENTS = 8
-
 interface HoldingNode {
   readonly databases: {readonly forwarding: Pick<Forwarding, 'pauseClients'> | null}
 }
@@ -42,9 +40,8 @@ export function holdersOf(cluster: Cluster, master: Instance, hasSubscribers: bo
   const isStopping = isThere(self) && isDeparting(cluster)
   // With --cores, a client's subscribed connection may be on another core, so a core waits even without subscribers.
   if (!isStopping && !hasSubscribers && !(self.core && self.sentinelPort)) return []
-  const mayCall = cluster.isAdmitted && map.level >= LEVEL_HOLD_CLIENTS
   const others = map.members.filter((one): one is Member => !!one && !one.isDown && one.id !== self.id && isThere(one))
-  return [...(isThere(self) ? [self] : []), ...(mayCall ? others : [])]
+  return [...(isThere(self) ? [self] : []), ...(cluster.isAdmitted ? others : [])]
 }
 
 /** Calls `done` when all holders have paused their clients, or have not answered in time. */

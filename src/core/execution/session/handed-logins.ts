@@ -6,7 +6,6 @@
  * It repeats the whole list while it stops, which withdraws the logins of killed clients. A token works once on a node,
  * and only for some seconds after the last list.
  */
-import {LEVEL_NOTICES} from '../../../base/feature-level.ts'
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {PeerCalls, Procedure} from '../../cluster/peer/calls.ts'
@@ -70,7 +69,7 @@ export class HandedLogins {
 
   #send(done: () => void): void {
     const {cluster, calls, host, nodeId} = this.#node
-    if (cluster === null || cluster.isGone || cluster.map.level < LEVEL_NOTICES) return done()
+    if (cluster === null || cluster.isGone) return done()
     const logins = [...host.sessions()].flatMap(({proxyToken, isAuthenticated, user}) =>
       proxyToken !== null && isAuthenticated ? [[proxyToken, user?.name ?? DEFAULT_USER] as const] : [],
     )

@@ -20,22 +20,6 @@ export interface QueuedCommand {
   readonly request: Request
 }
 
-/** A request that may be sent to several masters in turn (older/receipt-keys.ts). */
-export interface Attempt {
-  /** Identifies the client's connection in the whole cluster. */
-  readonly client: string
-  /** Identifies the request among that client's requests. */
-  readonly request: number
-  /** How long the request has already been blocked at other masters. */
-  readonly waitedMs: number
-  /** True for a transaction whose keys were watched on another master, so that its WATCH is lost. */
-  readonly isWatchLost: boolean
-  /**
-   * True if the client no longer waits. The request is then answered from its receipt or handed back, and does not run.
-   */
-  readonly isRecalled: boolean
-}
-
 export const NO_BUCKET = -1
 export const MANY_BUCKETS = -2
 
@@ -70,8 +54,6 @@ export class Session implements Watcher {
    * master.
    */
   isPassingOn = false
-  /** Set if a forwarded session's next request leaves a receipt key. Otherwise null. */
-  attempt: Attempt | null = null
 
   proto: 2 | 3 = 2
   isAuthenticated: boolean

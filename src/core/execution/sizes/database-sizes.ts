@@ -9,7 +9,7 @@
  * A slow master is not called again until it has answered. A database that has no master keeps its last known size, and
  * INFO names it.
  */
-import {LEVEL_10, levelOf} from '../../../base/feature-level.ts'
+import {LEVEL_10} from '../../../base/feature-level.ts'
 import {SPREAD_TAG, isLive} from '../../../base/spread.ts'
 import {BUCKET_COUNT, OUT_OF_TOUCH_MS} from '../../../constants.ts'
 import {ROLE_DOWN} from '../../cluster/replication/roles.ts'
@@ -30,8 +30,6 @@ import type {Field} from '../stats/info-field.ts'
 
 /** Stands in `#asked` for the census of the spread database, which asks all masters. */
 const ALL_MASTERS = -1
-/** A process of this feature level answers `REPORT_SIZES`. */
-const LEVEL_REPORTS = 9
 /** Sizes that another node has collected replace this node's own once those are this old. */
 const FRESH_MS = 1_000
 
@@ -111,8 +109,7 @@ export class DatabaseSizes {
     const until = cluster.now + ROUND_PATIENCE_MS
     const round: Round = {step: 'masters', until, reports: [], silent: new Set(masters), missing, end}
     this.#round = round
-    const answerCalls = masters.every(({incarnation}) => levelOf(incarnation) >= LEVEL_REPORTS)
-    const ready = answerCalls && !this.#isCutOff ? masters.filter(({index}) => !this.#called.has(index)) : []
+    const ready = this.#isCutOff ? [] : masters.filter(({index}) => !this.#called.has(index))
     let owed = ready.length
     // One call each, so that a slow master does not hold back the reports of the others.
     for (const master of ready) {

@@ -3,7 +3,7 @@ import {ownerOf, tagOfDatabase} from '../../../base/spread.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {EVENTS_OFF} from '../../storage/changes/events.ts'
 import {MANY_DATABASES} from '../command/database-indexes.ts'
-import {LEVEL_10, LEVEL_PACKED_PARTS, LEVEL_RECEIPT_LOSSES} from '../../../base/feature-level.ts'
+import {LEVEL_OLDEST, LEVEL_10} from '../../../base/feature-level.ts'
 import type {Following} from '../database/following.ts'
 import type {Roles} from '../../cluster/replication/roles.ts'
 import type {Catalog, StoredSetting} from '../../cluster/map/catalog.ts'
@@ -41,8 +41,7 @@ interface MapFollower extends Follower {
  */
 export function followMap(engine: MapFollower, map: ClusterMap, self: MemberInfo): void {
   followCatalog(engine, map.catalog)
-  engine.effects.packsParts = map.level >= LEVEL_PACKED_PARTS
-  engine.effects.keyspace.receipts.mayLose = map.level >= LEVEL_RECEIPT_LOSSES
+  engine.effects.packsParts = engine.effects.keyspace.receipts.mayLose = map.level >= LEVEL_OLDEST
   if (map.member(self.id)?.incarnation !== self.incarnation) return engine.search.noteStarting()
   engine.users.follow(map.catalog.users, map.clusterId)
   engine.settings.follow(map.catalog.settings)

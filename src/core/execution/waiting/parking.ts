@@ -80,8 +80,6 @@ export interface Job {
 /** A hold, as seen by the requests that wait for it and by the commands that run in it. */
 export interface Holder extends Job {
   readonly buckets: ReadonlySet<number>
-  /** Identifies the client if the hold's request leaves a receipt key. Otherwise empty. */
-  readonly client: string
   /** The error that requests for the hold's buckets get instead of waiting. If null, they wait. */
   readonly refusal: string | null
   refuseWith(error: string | null): void

@@ -20,7 +20,6 @@ import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {PAUSED_NOTICE} from '../../../protocol/proxy-talk.ts'
 import {MessageOrder, type OrderDispatch} from './message-order.ts'
-import {leavesReceiptKey} from '../older/older-attempts.ts'
 import {putBackOf} from './put-back.ts'
 import {SessionStreams} from '../outgoing/session-streams.ts'
 import {Listening} from '../spread/listening.ts'
@@ -100,10 +99,10 @@ export class Forwarder implements Router, Addressee {
    * element at once is treated like any other request.
    */
   get stopsAtClose(): boolean {
-    const {switchPause, getsNotices, loop} = this.#dispatch
+    const {switchPause, sendsBatches, loop} = this.#dispatch
     if (switchPause.has(this.#connection) || this.isPaused) return true
     if (!this.isBlocked) return false
-    return this.#replies.hasBlocked || !getsNotices || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
+    return this.#replies.hasBlocked || !sendsBatches || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
   }
 
   get outgoing(): Outgoing {
@@ -164,12 +163,10 @@ export class Forwarder implements Router, Addressee {
   #begin(request: Request, isExcepted: boolean): number {
     const {session} = this
     const sender = this.#sender
-    const {lastCommand, databases} = this.#engine
+    const {lastCommand} = this.#engine
     const {bits, fullName} = lastCommand
-    const database = databases.of(session.database)
     this.#replies.start()
     session.lastCommand = fullName
-    sender.older.receiptIn = leavesReceiptKey(session, lastCommand, database) ? database : null
     if (session.inTransaction) return this.#takeTransaction(request, isExcepted)
     let kind: ExclusiveRequest['kind'] =
       (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
@@ -201,7 +198,6 @@ export class Forwarder implements Router, Addressee {
 
   beginScatter(database = this.session.database, isExcepted = false): Scatter {
     const scatter = this.#needScatter()
-    this.#sender.older.receiptIn = null
     scatter.database = database
     scatter.isExcepted = isExcepted
     scatter.passed = this.#passedPieces
@@ -294,7 +290,6 @@ export class Forwarder implements Router, Addressee {
   handBack(blocked: BlockedRequest | null): void {
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
-    this.#sender.older.receiptIn = this.#engine.databases.of(this.session.database)
     this.#add(blocked.command, untagged(blocked))
     this.#replies.start()
     this.#replies.expectPop(putBackOf(blocked.command, blocked.request))

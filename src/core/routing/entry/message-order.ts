@@ -71,7 +71,7 @@ export class MessageOrder {
    * earlier messages are delivered.
    */
   mustWait(command: Command, request: Request): boolean {
-    const {engine, getsNotices, deliveryRounds} = this.#dispatch
+    const {engine, sendsBatches, deliveryRounds} = this.#dispatch
     const {session} = this.#connection
     if (this.#awaitedCount > 0) return true
     if (session.hasMoved && deliveryRounds.waitsFor(this.#firstRound, () => this.#delivered())) {
@@ -79,14 +79,14 @@ export class MessageOrder {
       return true
     }
     session.hasMoved = false
-    if (this.#publishers.length === 0 && getsNotices) return false
+    if (this.#publishers.length === 0 && sendsBatches) return false
     const next = this.#publisherOf(command, request)
     const others = this.#publishers.filter((index) => index !== next)
     this.#publishers = this.#publishers.filter((index) => index === next)
     this.#awaitedCount = others.length
     for (const index of others) awaitDelivery(engine, index, () => this.#delivered())
-    // Older masters do not report publishing, so assume it. Not in the spread database: nearly every script would wait.
-    if (!getsNotices && others.length === 0 && !engine.databases.of(session.database).isSpread) this.published(next)
+    // A migration's old server reports no messages, so assume one. In the spread database too many scripts would wait.
+    if (!sendsBatches && others.length === 0 && !engine.databases.of(session.database).isSpread) this.published(next)
     return others.length > 0
   }
 

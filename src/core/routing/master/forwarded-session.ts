@@ -9,9 +9,6 @@ import {DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {BatchRunner, type BatchSource} from './batch-runner.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../execution/context.ts'
-import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
-import {dropReceipt} from '../older/receipt-keys.ts'
-import {isElsewhere} from '../../execution/database/reach.ts'
 import {untagged} from '../../execution/command/tagging.ts'
 import {mayHavePublished, messageCount} from '../waking.ts'
 import {REPLY_ON} from '../../execution/session/session.ts'
@@ -20,7 +17,6 @@ import {
   CONTROL_BATCH,
   CONTROL_POSITION,
   CONTROL_STATE,
-  CONTROL_UNKNOWN,
   CONTROL_UNWATCH,
   NOTE_BLOCKED,
   NOTE_HANDED_BACK,
@@ -68,8 +64,6 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   #isRecalled = false
   /** True if the session's transaction has become a hold, and will be answered later. */
   #owesTransaction = false
-  /** For each database in which the session may have left a receipt key (older/), the client name in that key. */
-  readonly #receipts = new Map<number, string>()
 
   constructor(
     dispatch: Dispatch,
@@ -98,7 +92,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     // This node may have heard of the user later than the entry node.
     if (session.user === this.#engine.users.nobody) this.#findUser()
     const isOnLane = this.#lane !== null && this.#lane.takesNext()
-    if (request.len[0] === 0 && request.argc === 3) return this.#control(request, out)
+    if (request.len[0] === 0 && request.argc === 3) return this.#control(request)
     this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
     if (this.#isThrottled) return PARKED
     if (isOnLane) return this.#lane!.execute(request, out)
@@ -107,24 +101,18 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
       return DONE
     }
     const start = out.pos
-    const {attempt, inTransaction} = session
+    const {inTransaction} = session
     const messages = messageCount(this.#engine)
     const verdict = session.inTransaction ? this.#inTransaction(request, out) : this.#batches.execute(request, out)
     // The entry node has already counted MULTI and sent the replies OK and QUEUED, so do not repeat that here.
     if (session.inTransaction && !inTransaction) this.#engine.uncountLast()
     if (session.inTransaction) out.rewind(start)
-    else if (attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session)) session.attempt = null
     if (mayHavePublished(this.#engine, session, messages, verdict === WAITING))
       insertNote(out, start, NOTE_PUBLISHED, String(this.#engine.cluster?.selfIndex))
     if (verdict === WAITING) this.#reportBlocked(out)
     if (verdict === PARKED && session.isPaused && this.#dispatch.reportsPauses) writeNote(out, NOTE_PAUSED)
-    // Drop earlier receipts now: the request may block for long, and confirmations would queue up behind it.
-    if (verdict === WAITING && attempt !== null) this.#dropReceipts(attempt.request - 1)
     if (verdict !== ELSEWHERE) return verdict
-    this.#receipts.clear()
-    const {roles, databases} = this.#engine
-    const isRecalled = attempt?.isRecalled && !isElsewhere(roles, databases.of(session.database).bucket)
-    this.#writeLast(out, isRecalled || this.#batches.isUnserved ? NOTE_UNSERVED : NOTE_HANDED_BACK)
+    this.#writeLast(out, this.#batches.isUnserved ? NOTE_UNSERVED : NOTE_HANDED_BACK)
     return DONE
   }
 
@@ -203,8 +191,6 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   /** Hands the unfinished WAITING request back to the entry node. */
   handBack(): void {
     if (this.#lane?.isActive) return this.#lane.handBack()
-    // Drop the receipts only for a blocking request: only then are all earlier requests surely answered.
-    if (this.#session.attempt !== null) this.#dropReceipts()
     this.#connection.complete((out) => this.#writeLast(out, NOTE_UNSERVED))
   }
 
@@ -215,12 +201,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     this.#session.closesAfterReply = true
   }
 
-  #dropReceipts(received?: number): void {
-    for (const [database, client] of this.#receipts) dropReceipt(this.#engine, database, client, received)
-    if (received === undefined) this.#receipts.clear()
-  }
-
-  #control(request: Request, out: ReplyWriter): number {
+  #control(request: Request): number {
     const {buf, off, len} = request
     const kind = String.fromCharCode(buf[off[1]!]!)
     if (kind === CONTROL_LANE) {
@@ -233,7 +214,6 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
       if (header.read(buf, off[2]!, len[2]!)) this.#batches.begin(header, this.#user)
       else if (len[2] !== 0) this.#stream.destroy()
     } else if (kind === CONTROL_POSITION) this.#batches.skipTo(parseSafeInteger(buf, off[2]!, len[2]!))
-    else if (kind === CONTROL_UNKNOWN) out.error(ERR_OUTCOME_UNKNOWN)
     else if (kind === CONTROL_UNWATCH) endWatches({session: this.#session, effects: this.#engine.effects})
     else {
       const state = kind === CONTROL_STATE ? parseState(buf.toString('utf8', off[2], off[2]! + len[2]!)) : null
@@ -256,12 +236,9 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     session.database = state.database
     session.proto = state.proto
     session.name = state.name
-    if (typeof state.id === 'number') session.clientId = state.id
+    session.clientId = state.id
     session.isNoTouch = state.isNoTouch
     session.isMonitor = state.isMonitor
-    session.attempt = state.attempt
-    if (state.attempt) this.#receipts.set(state.database, state.attempt.client)
-    if (typeof state.received === 'number') this.#dropReceipts(state.received)
     if (state.isMonitor) monitors.add(session)
     else monitors.delete(session)
     if (state.tracking === null || session.tracking?.options.isBroadcast) tracking.stop(session)
@@ -284,8 +261,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     if (this.#isThrottled) this.#connection.wake()
   }
 
-  closed(isByPeer: boolean): void {
-    if (isByPeer) this.#dropReceipts()
+  closed(): void {
     this.#batches.disconnect()
     this.#connection.onClose()
   }
@@ -302,8 +278,8 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
 function parseState(text: string): SessionState | null {
   try {
     const state = JSON.parse(text) as SessionState
-    const {database, proto, name, tracking, attempt} = state
-    const texts = [name, ...(tracking === null ? [] : tracking.prefixes), attempt === null ? '' : attempt.client]
+    const {database, proto, name, tracking} = state
+    const texts = [name, ...(tracking === null ? [] : tracking.prefixes)]
     const isDatabase = Number.isInteger(database) && database >= 0 && database < DATABASES_MAX
     return isDatabase && (proto === 2 || proto === 3) && texts.every((one) => typeof one === 'string') ? state : null
   } catch {

@@ -88,8 +88,8 @@ export interface Attempts {
   finalError(): string | null
   /** Called just before the requests are sent to this master. */
   begin(master: MasterStream, isWatchLost: boolean): void
-  /** Called when `count` requests were answered and dropped. `master` is null if the sender answered them itself. */
-  answered(count: number, master: MasterStream | null): void
+  /** Called when `count` requests were answered and dropped. */
+  answered(count: number): void
   /** Called when the stream that carried the requests is lost. */
   lost(tunnel: Carrier): void
   /** Called when a master reports that no attempt has executed the requests. */

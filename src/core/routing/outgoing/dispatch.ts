@@ -14,14 +14,10 @@ export interface Sender {
 export interface Dispatch {
   readonly engine: ForwardingEngine
   readonly loop: EventLoop
-  /** A name for this process that is unique in the cluster. */
-  readonly name: string
   readonly retrySessions: RetrySessions
   readonly stamps: Stamps
-  /** False below feature level 8, and while requests go to the old server of a migration: older/ has that protocol. */
+  /** False while requests go to the old server of a migration. It does not report a block or a message either. */
   readonly sendsBatches: boolean
-  /** True if every master reports that a request has blocked or published. */
-  readonly getsNotices: boolean
   /** True if entry nodes and proxies may be told that CLIENT PAUSE holds a request. */
   readonly reportsPauses: boolean
   /** The open tunnel to this bucket's master, or null if there is none now. */

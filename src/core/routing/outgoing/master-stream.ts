@@ -16,7 +16,7 @@ import {
   readNote,
 } from '../stream-protocol.ts'
 import {ReplySplitter} from '../../../tunnel/reply-splitter.ts'
-import type {Attempt, Session} from '../../execution/session/session.ts'
+import type {Session} from '../../execution/session/session.ts'
 import type {SessionState} from '../stream-protocol.ts'
 import type {ReplySink} from '../../../tunnel/reply-splitter.ts'
 import type {Carrier, Stream, StreamReader} from '../../../tunnel/stream.ts'
@@ -179,13 +179,13 @@ export class MasterStream implements StreamReader, ReplySink {
   }
 }
 
-export function stateOf(session: Session, isExcepted = false, attempt: Attempt | null = null): string {
+export function stateOf(session: Session, isExcepted = false): string {
   const {id, database, proto, name, isNoTouch, isMonitor} = session
   const tracking = session.tracking && {
     ...session.tracking.options,
     redirect: null,
     prefixes: session.tracking.prefixes,
   }
-  const state: SessionState = {id, database, proto, name, isNoTouch, isMonitor, tracking, isExcepted, attempt}
+  const state: SessionState = {id, database, proto, name, isNoTouch, isMonitor, tracking, isExcepted, attempt: null}
   return JSON.stringify(session.user === null ? state : {...state, user: session.user.name})
 }

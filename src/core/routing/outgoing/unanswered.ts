@@ -142,33 +142,6 @@ export class Unanswered {
       if (decoder.next(bytes, at, bytes.length) === COMPLETE) requests.push(copyRequest(decoder.request))
     return requests
   }
-
-  /** Copies of all encoded requests, with their large arguments left empty. */
-  all(): Buffer[] {
-    const bounds = this.#bounds.slice(this.#first, this.#first + this.count + 1)
-    return bounds.slice(1).map((end, i) => Buffer.from(this.#out.buf.subarray(bounds[i], end)))
-  }
-
-  /** Replaces the requests at these indexes with `replacement`. Afterwards no request counts as in flight. */
-  replace(indexes: ReadonlySet<number>, replacement: Buffer): void {
-    const {writeCount} = this
-    const large = this.#largeByRequest()
-    const all = this.all()
-    this.drop(this.count)
-    for (const [i, bytes] of all.entries()) {
-      if (!indexes.has(i)) for (const one of large[i]!) this.#large.push({...one, at: this.#out.pos + one.at})
-      this.addBytes(indexes.has(i) ? replacement : bytes)
-    }
-    this.writeCount = writeCount
-  }
-
-  /** The large arguments of each request, with `at` counted from its beginning. */
-  #largeByRequest(): LargeArgument[][] {
-    return Array.from({length: this.count}, (_, i) => {
-      const [from, to] = [this.#bounds[this.#first + i]!, this.#bounds[this.#first + i + 1]!]
-      return this.#large.filter(({at}) => at >= from && at < to).map(({at, bytes}) => ({at: at - from, bytes}))
-    })
-  }
 }
 
 /**

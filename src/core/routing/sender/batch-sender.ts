@@ -2,8 +2,8 @@
  * Forwards a session's requests for one bucket to its current master, and brings the replies back.
  *
  *   handed back          the master executed nothing further: all unanswered requests go to the next master
- *   the stream is lost   they go there too, and each runs once (batch-attempts.ts). older/ has the protocol for masters
- *                        that know no batches
+ *   the stream is lost   they go there too, and each runs once (batch-attempts.ts). The old server of a migration
+ *                        gets none of them twice (migration-attempts.ts)
  *   no master            after DATABASE_PATIENCE_MS: CLUSTERDOWN, or `outcome unknown` for a request that may have run
  *
  * The batch of a sender outside the cluster is handed back to that sender in all three cases
@@ -14,7 +14,7 @@ import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {NO_BUCKET} from '../../execution/session/session.ts'
 import {Outgoing, type Attempts} from '../outgoing/attempts.ts'
 import {BatchAttempts} from './batch-attempts.ts'
-import {OlderAttempts} from '../older/older-attempts.ts'
+import {MigrationAttempts} from './migration-attempts.ts'
 import {
   NOTE_BLOCKED,
   NOTE_HANDED_BACK,
@@ -52,14 +52,14 @@ export interface Addressee extends Pick<ClientConnection, 'relay' | 'relayPieces
 }
 
 export class BatchSender extends Outgoing<SessionStreams> implements Passenger, Sender {
-  readonly older: OlderAttempts
   readonly batches: BatchAttempts
   /** Set if the requests belong to another sender's batch. Changes only while no request is unanswered. */
   passed: PassedAttempts | null = null
   /** If true, requests that fail to reach their master get an error instead of being sent again. */
   isOneTry = false
-  /** The protocol in use: `older`, `batches` or `passed`. */
+  /** The protocol in use: `batches`, `passed` or `#migration`. */
   #attempts: Attempts
+  readonly #migration: MigrationAttempts
   readonly #dispatch: Dispatch
   readonly #addressee: Addressee
   /** The stream on which the requests are in flight. */
@@ -75,7 +75,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     super(streams, new Unanswered())
     this.#dispatch = dispatch
     this.#addressee = addressee
-    this.older = new OlderAttempts(dispatch, this)
+    this.#migration = new MigrationAttempts(dispatch, this)
     this.#attempts = this.batches = new BatchAttempts(dispatch, this)
   }
 
@@ -162,7 +162,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
    */
   #chooseProtocol(): Attempts {
     if (!this.#attempts.isRetrying)
-      this.#attempts = this.passed ?? (this.#dispatch.sendsBatches ? this.batches : this.older)
+      this.#attempts = this.passed ?? (this.#dispatch.sendsBatches ? this.batches : this.#migration)
     return this.#attempts
   }
 
@@ -240,7 +240,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     this.#stuck = null
     this.passed?.answered(count)
     this.batches.answered(count)
-    this.older.answered(count, this.#attempts === this.older ? this.#carrying : null)
+    this.#migration.answered(count)
     this.exclusive = this.recalled = null
     if (this.unanswered.sentCount > 0) return
     this.#carrying = null
@@ -269,7 +269,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
   }
 
   hasMovedFrom(tunnel: Carrier): boolean {
-    if (this.#attempts === this.older || this.exclusive?.kind === 'unrepeatable') return false
+    if (this.#attempts === this.#migration || this.exclusive?.kind === 'unrepeatable') return false
     const {bucket} = this.#attempts
     return bucket !== NO_BUCKET && this.#dispatch.tunnelTo(bucket) !== tunnel
   }

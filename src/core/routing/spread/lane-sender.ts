@@ -106,11 +106,11 @@ export class LaneSender implements LaneOwner {
    * take a lane.
    */
   begin(command: Command, request: Request, bucket: number): boolean {
-    const {engine, getsNotices} = this.#dispatch
+    const {engine, sendsBatches} = this.#dispatch
     const {tracking, subscriptions, isMonitor} = this.#streams.session
     // Sessions that get pushes take no lanes, because pushes must keep their order among the replies.
     if (tracking !== null || subscriptions !== null || isMonitor || notifiesOfWrites(engine)) return false
-    if (!getsNotices || engine.cluster === null || !fitsLane(command, request)) return false
+    if (!sendsBatches || engine.cluster === null || !fitsLane(command, request)) return false
     this.#isOpen = true
     this.#add(command, request, bucket)
     this.#dispatch.soon(this)
@@ -190,7 +190,7 @@ export class LaneSender implements LaneOwner {
     this.#epochs.push(bucket, map.epoch[bucket]!)
     const known = this.#lanes[index]
     if (known !== undefined) return known
-    const tunnel = this.#dispatch.getsNotices ? this.#dispatch.tunnelTo(bucket) : null
+    const tunnel = this.#dispatch.sendsBatches ? this.#dispatch.tunnelTo(bucket) : null
     return (this.#lanes[index] = tunnel && new MasterLane(this.#dispatch, this.#batch, this.#streams.toldOver(tunnel)))
   }
 

@@ -114,13 +114,10 @@ export class Scatter implements QueueOwner {
     this.addSplit(split, mayWake(this.#dispatch.engine, command))
   }
 
-  /**
-   * Splits a transaction by bucket. Pieces that can wake a client go last only if the cluster has no older node, which
-   * would split a later attempt differently.
-   */
+  /** Splits a transaction by bucket. Pieces that can wake a client go last. */
   addTransaction(queue: readonly QueuedCommand[]): void {
-    const {engine, getsNotices} = this.#dispatch
-    this.addSplit(splitTransaction(queue, (command) => getsNotices && mayWake(engine, command)))
+    const {engine} = this.#dispatch
+    this.addSplit(splitTransaction(queue, (command) => mayWake(engine, command)))
   }
 
   /**

@@ -1,7 +1,7 @@
 /**
  * Counts the keys of each database. Its bucket may also hold other keys, called *strangers*. For a large database their
  * hashes are noted, so that FLUSHDB finds the keys to keep without visiting millions of others. Receipts
- * (core/routing/older/receipt-keys.ts) are strangers that no client sees, and are noted by name.
+ * (base/receipt-key.ts) are strangers that no client sees, and are noted by name.
  *
  * Hot path: adding or removing a key in a bucket without a database costs one load.
  */

@@ -51,8 +51,8 @@ export class ReceiptTable {
   replyBytesMax = RECEIPT_REPLIES_BYTES_MAX
   rowsMax = RECEIPT_ROWS_BYTES_MAX / ROW_BYTES - 1
   /**
-   * True if rows and sessions may be discarded for lack of room. False below feature level 9, because an older node
-   * would not understand a loss and could run a request twice.
+   * True if rows and sessions may be discarded for lack of room. False until the node knows that its cluster's
+   * files may record a loss.
    */
   mayLose = false
   /** Set by the injected bug `receipt-outlives-copy`: `drop` then keeps the bucket's receipts. */

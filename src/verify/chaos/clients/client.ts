@@ -300,7 +300,7 @@ export class ChaosClient implements WorkClient {
  * know, or may not use yet.
  */
 function isRefusal(text: string): boolean {
-  return REFUSALS.has(text.split(' ', 1)[0]!) || /^ERR (unknown command|this needs feature level)/.test(text)
+  return REFUSALS.has(text.split(' ', 1)[0]!) || text.startsWith('ERR unknown command')
 }
 
 /** Converts a reply to the workload's form: text, numbers, null and lists of these. */

@@ -7,7 +7,7 @@
  * may have lost its last second. The leader needs true signs of life for that, so there a dead process sends none.
  */
 import {HEARTBEAT_MS, LEASE_MS_MAX, BUSY_MS_MAX} from '../../../constants.ts'
-import {BUSY_NOTICE, LEVEL_BUSY} from '../../../core/cluster/peer/stalls.ts'
+import {BUSY_NOTICE} from '../../../core/cluster/peer/stalls.ts'
 import {pause, type Restore} from './outages.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {SimCluster} from '../sim-cluster.ts'
@@ -27,7 +27,7 @@ export function makeBusy(sim: SimCluster, node: SimNode, isMidTurn = false): Res
   const {resumedAt} = node
   const isOver = (): boolean => node.isDead || node.resumedAt !== resumedAt
   sendNotices(sim, node, isOver, (peer) => {
-    if (node.isPaused && node.cluster.map.level >= LEVEL_BUSY) sim.network.send(node, peer.id, BUSY_NOTICE)
+    if (node.isPaused) sim.network.send(node, peer.id, BUSY_NOTICE)
   })
   return () => void (isOver() || resume())
 }

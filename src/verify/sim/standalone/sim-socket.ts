@@ -4,7 +4,6 @@
  *
  * It also checks that `outcome unknown` has one of the reasons that the manual lists (docs/standalone.md).
  */
-import {LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
 import {CLOCK_DRIFT, DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
 import {bucketOf, withoutTags} from '../../workload/databases.ts'
@@ -102,7 +101,7 @@ export class SimSocket implements Outlet {
   #excuse(requests: readonly Request[]): () => boolean {
     const {cluster, engine, tunnels} = this.node
     const {bucket} = engine.databases.of(this.#connection.session.database)
-    const {level, epoch} = cluster.map
+    const {epoch} = cluster.map
     const firstEpochs = new Map(
       (this.isSpread ? requests.flat().map(bucketOf) : [bucket]).map((one) => [one, epoch[one]!]),
     )
@@ -110,7 +109,6 @@ export class SimSocket implements Outlet {
     const since = this.#asked[0]?.at ?? this.#schedule.now
     const {tooBusyCount} = tunnels
     return () =>
-      level < LEVEL_RECEIPTS ||
       cluster.isGone ||
       this.#schedule.now - since >= DATABASE_PATIENCE_MS * (1 - CLOCK_DRIFT) ||
       [...firstEpochs].some(([one, first]) => cluster.map.epoch[one]! >= first + 2) ||

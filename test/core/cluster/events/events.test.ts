@@ -32,7 +32,7 @@ class Leader {
   losesProposals = false
 
   /** Three nodes. Node 1 is master of 100 buckets, and node 0 has a copy of the first `copied` of them. */
-  constructor(level = 7, copied = 100) {
+  constructor(level = 9, copied = 100) {
     this.events.onEvent = (event) => this.announced.push(event)
     this.propose({type: 'genesis', clusterId: CLUSTER_ID, replicas: 1, member: this.self, level, buckets: '0-99'})
     for (const n of [1, 2]) this.propose({type: 'joined', member: member(n)})
@@ -231,26 +231,6 @@ test('a node that replays the log later gets the same history, and logs none of 
   expect(map.toSnapshot()).toBe(leader.map.toSnapshot())
   expect(map.history.lastId).toBeGreaterThan(4)
   expect(later.counts.size).toBe(0)
-})
-
-test('below feature level 7 events are logged, but neither sent nor stored', () => {
-  const leader = new Leader(6)
-  leader.propose(DOWN)
-  leader.propose({type: 'replicas', count: 2}, 'ann@here')
-  leader.events.report({kind: 'backup', text: 'Done'})
-  leader.pass(1_000)
-  expect(leader.announced.slice(-5).map(({kind}) => kind)).toEqual([
-    'move',
-    'node-down',
-    'failover',
-    'setting',
-    'backup',
-  ])
-  expect(leader.log.join() + leader.map.toSnapshot()).not.toMatch(/stamp|events|history/)
-  leader.propose({type: 'level', level: 7})
-  expect(leader.gain(() => leader.pass(100))).toMatchObject([
-    {id: 1, text: 'Set the feature level to 7 for the cluster'},
-  ])
 })
 
 test("a client's bytes cannot steer a terminal or fill the history", () => {

@@ -24,7 +24,6 @@ class Pair {
       keepsPackets: false,
       sendPacket: (packet) => this.#underWay.push({to, packet}) > 0,
       canExecute: () => true,
-      takesParts: () => true,
       message: (type, body) => {
         const part = type === MESSAGE_PART ? decodePart(body)! : null
         if (!part) this.heard.push(String(body))

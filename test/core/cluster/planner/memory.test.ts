@@ -18,7 +18,7 @@ class Nodes {
   readonly map = new ClusterMap()
   readonly sizes = new Map(BUCKETS.map((bucket) => [bucket, BYTES]))
   /** What differs from a node without a limit, by slot. */
-  readonly says: (Partial<NodeMemory> | 'silent')[] = []
+  readonly says: Partial<NodeMemory>[] = []
   readonly memory = {reports: {budget: (): MemoryBudget => this.budget()}}
 
   constructor(count: number, replicas: number) {
@@ -44,9 +44,7 @@ class Nodes {
   }
 
   budget(): MemoryBudget {
-    const nodes = this.map.members.map((one, slot) =>
-      this.says[slot] === 'silent' ? 'silent' : one ? this.#report(slot) : undefined,
-    )
+    const nodes = this.map.members.map((one, slot) => (one ? this.#report(slot) : undefined))
     return new MemoryBudget(this.map, nodes)
   }
 
@@ -75,7 +73,7 @@ class Nodes {
     for (const [bucket, bytes] of sizes) held[bucket] = bytes
     const usedBytes = sizes.reduce((sum, [, bytes]) => sum + bytes, 0)
     const flags = {isSteady: true, isCache: false, hasLog: true, isOverdue: false}
-    const own = this.says[slot] === 'silent' ? {} : this.says[slot]
+    const own = this.says[slot]
     return {revision: map.revision, limitBytes: 0, usedBytes, ...flags, held, refused: new Set(), ...own}
   }
 }
@@ -166,14 +164,6 @@ test('a node that joins gets what fits its limit, and no bucket that it has refu
   expect(nodes.copies[3]).toBe(45)
   expect(BUCKETS.slice(0, 200).filter((bucket) => nodes.map.isInSync(bucket, 3))).toEqual([])
   expect([nodes.shortage, nodes.map.isBalancing]).toEqual([null, false])
-})
-
-test('a node of an older version is assumed to have the limit of the others', () => {
-  const nodes = new Nodes(3, 1).fill(0.8)
-  nodes.says[1] = 'silent'
-  nodes.end(2, 'leaving')
-  nodes.settle()
-  expect(nodes.copies).toEqual([225, 225])
 })
 
 test('a move is refused by the size of all its buckets together', () => {

@@ -55,12 +55,6 @@ test('buckets that are all large are not heavy', () => {
   expect(after()).toEqual([])
 })
 
-test('nothing is proposed below level 5', () => {
-  map.level = 4
-  push('a', 2 * MB)
-  expect(after()).toEqual([])
-})
-
 test('a queue that fills and drains keeps its weight until it has stayed small', () => {
   const {revision} = map
   for (let i = 0; i < 4; i++) {

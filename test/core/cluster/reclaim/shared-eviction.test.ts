@@ -160,10 +160,3 @@ test('lost packets cost no hot keys, and do not make a master evict the same byt
   expect(cluster.excessBytes(1)).toBeGreaterThan(-ROOM_BYTES / 5)
   expect(cluster.keyCount(1, cluster.small)).toBeGreaterThan(SESSIONS * 0.9)
 })
-
-test('below feature level 7 no node is asked', () => {
-  const cluster = new FullCluster('volatile-lru', ROOM_BYTES)
-  for (const node of cluster.sim.running()) node.cluster.map.level = 6
-  fillCache(cluster, 1500)
-  expect(cluster.send(1, Array<string[]>(50).fill(['LPUSH', `${cluster.small}jobs`, PAGE]))).toContain(OOM)
-})

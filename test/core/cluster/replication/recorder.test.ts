@@ -115,9 +115,8 @@ test('a gap is refused once, and healed by an image that says so', () => {
   expect(recorder.gaps).toBe(1)
 })
 
-describe('a new image from level 5 on', () => {
+describe('a snapshot that renews a bucket', () => {
   beforeEach(() => {
-    recorder.level = 5
     giveSnapshot(7, 1)
     entries = []
     recorder.syncBegin(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 1, index: 0})
@@ -147,47 +146,6 @@ describe('a new image from level 5 on', () => {
     const outline = new LogOutline()
     entries.forEach(({kind, body}, offset) => outline.take({kind, body, segment: 2, offset, time: 0}))
     expect([outline.stateOf(7), outline.seq[7]]).toEqual([BUCKET_WHOLE, 3])
-  })
-})
-
-describe('a new image below level 5, though nothing is missing', () => {
-  beforeEach(() => {
-    giveSnapshot(7, 1)
-    giveSnapshot(9, 1)
-    entries = []
-    recorder.syncBegin(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 1, index: 0})
-    recorder.snapshot(MASTER, message([[7, 1]]))
-    recorder.records(MASTER, message([[7, 2]], [[9, 2]]))
-    recorder.snapshot(MASTER, message([[7, 1]]))
-  })
-
-  test('is written when it is whole, with the changes of its time; until then the old one counts', () => {
-    expect(written()).toEqual(['records 7.2|9.2|'])
-    expect(recorder.isWhole(7)).toBe(true)
-    recorder.syncEnd(MASTER, {bucket: 7, epoch: EPOCH})
-    recorder.records(MASTER, message([[7, 3]]))
-    expect(written().slice(1)).toEqual([
-      `begin 7@5.2/${SNAPSHOT_RENEWED}`,
-      'image 7.1|',
-      'image 7.2|',
-      'image 7.1|',
-      'end 7@5.2/0',
-      'records 7.3|',
-    ])
-    expect(recorder).toMatchObject({gaps: 0, renewed: 1})
-  })
-
-  test.each([
-    ['a gap', () => void recorder.records(MASTER, message([[7, 9]]))],
-    [
-      'a master that asks again',
-      () => void recorder.agree(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 2}),
-    ],
-    ['a newer master', () => void recorder.learn(7, EPOCH + 1, MASTER + 1)],
-  ])('%s ends it, and nothing of it is written', (_, end) => {
-    end()
-    recorder.syncEnd(MASTER, {bucket: 7, epoch: EPOCH})
-    expect(written()).toEqual(['records 7.2|9.2|'])
   })
 })
 

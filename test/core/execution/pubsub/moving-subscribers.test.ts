@@ -1,6 +1,5 @@
 /** A subscriber that a proxy moves from a stopping node to another counts once on every node, at every moment. */
 import {expect, test} from 'vitest'
-import {LEVEL_NOTICES} from '../../../../src/base/feature-level.ts'
 import {DATABASE_PATIENCE_MS} from '../../../../src/constants.ts'
 import {Roster} from '../../../../src/core/execution/pubsub/roster.ts'
 import {CHANNEL, PATTERN, SHARD} from '../../../../src/core/execution/session/subscriptions.ts'
@@ -22,7 +21,7 @@ class Node {
   readonly links: Link[]
   readonly #sent: Buffer[][] = [[], [], []]
 
-  constructor(index: number, level: number) {
+  constructor(index: number) {
     this.index = index
     const {pubsub} = this.stage.engine
     this.links = this.#sent.map(
@@ -32,7 +31,7 @@ class Node {
     this.roster = new Roster(pubsub, {
       links: {ofMember: (peer: number) => (peer === index ? null : this.links[peer]), isFormer: () => false},
       host: {queuedBytes: () => 0, flushSoon: () => undefined},
-      map: () => ({level, members: [OLD, NEW, THIRD].map((one) => ({index: one, standalonePort: 1}))}),
+      map: () => ({members: [OLD, NEW, THIRD].map((one) => ({index: one, standalonePort: 1}))}),
     } as unknown as RelayContext)
     pubsub.relay = {roster: this.roster, cursor: new Map(), publish: () => null}
     this.roster.tick(0)
@@ -65,8 +64,8 @@ class Node {
 }
 
 /** Three nodes, just after the first has said goodbye to the only subscriber. */
-function afterGoodbye(level = LEVEL_NOTICES): [Node, Node, Node] {
-  const [old, next, third] = [new Node(OLD, level), new Node(NEW, level), new Node(THIRD, level)]
+function afterGoodbye(): [Node, Node, Node] {
+  const [old, next, third] = [new Node(OLD), new Node(NEW), new Node(THIRD)]
   const {session} = old.subscribe(MOVE.none)
   old.deliver(next, third)
   lastWords(session, old.stage.engine.pubsub, false)
@@ -111,10 +110,4 @@ test('an arrival counts in the end, also if the old node has ended without its r
   Object.assign(third.links[OLD]!, {isConnected: false})
   third.roster.tick(1_001)
   expect(third.counts).toEqual(ONCE)
-})
-
-test('no move is reported while a node of an older version is a member', () => {
-  const [old, , third] = afterGoodbye(LEVEL_NOTICES - 1)
-  old.deliver(third)
-  expect(third.counts).toEqual(NEVER)
 })

@@ -9,7 +9,6 @@ import {
   MESSAGE_RELAYED,
   MESSAGE_HOLDINGS,
   MESSAGE_NUMBERED,
-  MESSAGE_PUBLISH,
 } from '../../../../src/core/cluster/peer/message.ts'
 import {Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
 import {HISTORY_BYTES_MAX, HISTORY_MS} from '../../../../src/core/execution/pubsub/history.ts'
@@ -22,7 +21,7 @@ import {Stage, type Client} from '../../server-support.ts'
 import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 import type {Link} from '../../../../src/core/cluster/peer/link.ts'
 
-const RELAY_TYPES = [MESSAGE_PUBLISH, MESSAGE_NUMBERED, MESSAGE_HOLDINGS, MESSAGE_FETCH, MESSAGE_RELAYED]
+const RELAY_TYPES = [MESSAGE_NUMBERED, MESSAGE_HOLDINGS, MESSAGE_FETCH, MESSAGE_RELAYED]
 
 /** Node 1 or 2 in a cluster of nodes 1 to 4, of which 3 only votes and 4 keeps a log. */
 class RelayNode {
@@ -92,18 +91,15 @@ class RelayNode {
 const textsOf = (client: Client): unknown[] => client.replies().map((reply) => (reply as string[]).at(-1))
 
 describe('the relay', () => {
-  test.each([
-    [8, MESSAGE_PUBLISH],
-    [9, MESSAGE_NUMBERED],
-  ])('sends the messages of a turn together, to nodes of level %i that serve clients', (level, type) => {
-    const [sender, receiver] = [new RelayNode(1, level), new RelayNode(2, level)]
+  test('sends the messages of a turn together, to the nodes that serve clients', () => {
+    const [sender, receiver] = [new RelayNode(1), new RelayNode(2)]
     const heard = receiver.listener()
     sender.publish('a', 'one', 'request')
     sender.publish('b', '')
     expect(sender.sent).toEqual([])
     expect(sender.flushCount).toBeGreaterThan(0)
     sender.relay.flush()
-    expect(sender.sent).toMatchObject([{id: memberInfo(2).id, type}])
+    expect(sender.sent).toMatchObject([{id: memberInfo(2).id, type: MESSAGE_NUMBERED}])
     sender.sendTo(receiver)
     expect(heard.replies()).toEqual([
       ['pmessage', '*', 'a', 'one'],
@@ -114,11 +110,9 @@ describe('the relay', () => {
     expect(receiver.sent).toEqual([])
   })
 
-  test.each([
-    [8, '01000000 02000000 61 6869'],
-    [9, '000000000000f03f 01000000 02000000 00 61 6869'],
-  ])('keeps the packet format of level %i', (level, hex) => {
-    const node = new RelayNode(1, level)
+  test('keeps the packet format of level 9', () => {
+    const hex = '000000000000f03f 01000000 02000000 00 61 6869'
+    const node = new RelayNode(1)
     node.publish('a', 'hi')
     node.relay.flush()
     expect(node.sent[0]!.body.toString('hex')).toBe(hex.replaceAll(' ', ''))
@@ -128,7 +122,7 @@ describe('the relay', () => {
     const frame = Buffer.from(`010000000200000006${'69'.repeat(16)}${'70'.repeat(16)}03000000616869`, 'hex')
     const names = {id: 'i'.repeat(16), isRepeat: true, publisher: {id: 'p'.repeat(16), generation: 3}}
     const message = {channel: Buffer.from('a'), payload: Buffer.from('hi'), audience: TO_ALL, ...names}
-    expect([encodeFrame(message, 'current'), decodeFrames(frame, 'current')]).toEqual([frame, [message]])
+    expect([encodeFrame(message), decodeFrames(frame)]).toEqual([frame, [message]])
   })
 
   test('makes publishers wait for a slow peer for a while, and skips one that is far behind', () => {

@@ -1,6 +1,5 @@
 /** What a node knows of the subscribers of another node. */
 import {expect, test, vi} from 'vitest'
-import {LEVEL_DATABASES} from '../../../../src/core/execution/database/databases.ts'
 import {Roster} from '../../../../src/core/execution/pubsub/roster.ts'
 import {PATTERN} from '../../../../src/core/execution/session/subscriptions.ts'
 import {Stage} from '../../server-support.ts'
@@ -14,7 +13,7 @@ function nodeWith(patterns: readonly string[], send: (packet: Buffer) => void): 
   const roster = new Roster(stage.engine.pubsub, {
     links: {ofMember: () => link},
     host: {queuedBytes: () => 0, flushSoon: () => undefined},
-    map: () => ({level: LEVEL_DATABASES, members: [{index: 1, standalonePort: 1}]}),
+    map: () => ({members: [{index: 1, standalonePort: 1}]}),
   } as unknown as RelayContext)
   stage.connect().send('PSUBSCRIBE', ...patterns)
   roster.tick(0)

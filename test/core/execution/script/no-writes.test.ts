@@ -1,8 +1,6 @@
 /** A script or function with the flag no-writes counts as a read. */
 import {expect, test} from 'vitest'
 import {DONE, PARKED} from '../../../../src/core/execution/context.ts'
-import {giveUpWrites} from '../../../../src/core/routing/older/lost-writes.ts'
-import {Unanswered} from '../../../../src/core/routing/outgoing/unanswered.ts'
 import {TestEngine} from '../../support.ts'
 
 const LIBRARY = `#!lua name=lib
@@ -30,15 +28,5 @@ test.each([true, false])('CLIENT PAUSE WRITE lets it run, alone and in a transac
     client.run(...call)
     const verdicts = [node.connect().send(...call).verdict, client.send('EXEC').verdict]
     expect(verdicts).toEqual(isRead ? [DONE, DONE] : [PARKED, PARKED])
-  }
-})
-
-test.each([true, false])('it is sent again when its master is lost: %s', (isRead) => {
-  const node = new TestEngine()
-  for (const call of callsOf(node, isRead)) {
-    const unanswered = new Unanswered()
-    unanswered.addArguments(call)
-    unanswered.sentCount = 1
-    expect(giveUpWrites(unanswered, node.engine, 0)).toBe(!isRead)
   }
 })

@@ -4,7 +4,6 @@
  * @module-tag ci
  */
 import {expect, onTestFinished, test, vi} from 'vitest'
-import {makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {REPORT_SIZES} from '../../../../src/core/execution/sizes/size-reports.ts'
 import {Simulation} from '../../../../src/verify/sim/simulation.ts'
@@ -13,14 +12,13 @@ import {bucketOf} from '../../../../src/verify/workload/databases.ts'
 import {encode} from '../../support.ts'
 import type {StandaloneNode} from '../../../../src/verify/sim/standalone/standalone-node.ts'
 
-/** Three nodes with a spread database. `level`: the highest of the last one. */
-function start(level?: number, replicas = 1): Stage {
+/** Three nodes with a spread database. */
+function start(replicas = 1): Stage {
   const shape = {nodes: 3, replicas, buckets: BUCKET_COUNT, isStandalone: true, isSpread: true}
-  const sim = new Simulation({seed: 1, seconds: 0, clocks: 'exact', ...shape, ...(level && {level})})
+  const sim = new Simulation({seed: 1, seconds: 0, clocks: 'exact', ...shape})
   const stage = new Stage(sim)
   sim.begin(0, true)
   sim.begin(1, false)
-  vi.spyOn(sim.versions, 'incarnation').mockReturnValueOnce(makeIncarnation('1'.repeat(16), level))
   sim.begin(2, false)
   sim.heal(() => stage.unsettled())
   onTestFinished(() => expect(sim.violations).toEqual([]))
@@ -92,7 +90,7 @@ test.each([
   ['its replicas answer for it', 1, 500],
   ['INFO waits for it if it has no replicas', 0, 700],
 ])('a slow master makes no database look empty or outdated: %s', (_, replicas, withinMs) => {
-  const stage = start(undefined, replicas)
+  const stage = start(replicas)
   const slow = stage.node(stage.leader === 1 ? 2 : 1)
   expect(connect(stage)('INFO keyspace')).not.toContain('db')
   for (let database = 1; database < 16; database++) connect(stage, database)('SET a 1')
@@ -103,11 +101,4 @@ test.each([
   const text = connect(stage)('INFO')
   expect([text.match(/db\d+:keys=1,/g)?.length, text.includes('db0:keys=50,')]).toEqual([15, true])
   expect(stage.now - since).toBeLessThan(withinMs)
-})
-
-test('beside a node of feature level 8 the counts are the same, and it gets no call that it does not know', () => {
-  const reports = vi.spyOn(REPORT_SIZES, 'run')
-  onTestFinished(() => reports.mockRestore())
-  expectOwnWrites(start(8), 3)
-  expect(reports).not.toHaveBeenCalled()
 })

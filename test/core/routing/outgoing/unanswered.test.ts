@@ -1,9 +1,8 @@
 /** A large argument is forwarded from where it was read, and can be sent again. */
 import {expect, test} from 'vitest'
-import {UNKNOWN, giveUpWrites} from '../../../../src/core/routing/older/lost-writes.ts'
 import {Unanswered} from '../../../../src/core/routing/outgoing/unanswered.ts'
 import {OWN_REQUEST_BYTES} from '../../../../src/resp/request.ts'
-import {TestEngine, encode, request} from '../../support.ts'
+import {encode, request} from '../../support.ts'
 import type {Stream} from '../../../../src/tunnel/stream.ts'
 
 const LARGE = Buffer.alloc(OWN_REQUEST_BYTES + 1, 'large')
@@ -33,13 +32,4 @@ test('it is not copied, fills the window, and keeps its place when the requests 
   expect([unanswered.isFull, isSame(sent(unanswered), [encode(SET)])]).toEqual([true, true])
   unanswered.drop(1)
   expect(unanswered.isFull).toBe(false)
-})
-
-test('when the master is lost, it stays with the requests that are sent again', () => {
-  const unanswered = new Unanswered()
-  for (let i = 0; i < 2; i++) unanswered.add(request(...SET))
-  sent(unanswered)
-  unanswered.add(request(...SET))
-  expect(giveUpWrites(unanswered, new TestEngine().engine, 1)).toBe(true)
-  expect(isSame(sent(unanswered), [encode(SET), UNKNOWN, encode(SET)])).toBe(true)
 })

@@ -1,5 +1,4 @@
 /** A forwarded request runs once and gets its true reply, whenever its master or its tunnel is lost. */
-import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
 import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {Route, SETTLE_MS, type Lines} from './route.ts'
 import {slowDown} from './slow-link.ts'
@@ -303,25 +302,6 @@ function* restartAtOnce(stage: Stage): Script {
   yield* route.client.expect('1', 1)
 }
 
-/** The requests begin without batches. */
-function* upgradeMeanwhile(stage: Stage): Script {
-  const route = yield* Route.open(stage)
-  const other = route.connect(route.entry)
-  yield* route.sendAndLoseReplies('MULTI', 'INCR n', 'EXEC')
-  other.send('INCR m')
-  yield stage.wait(SETTLE_MS)
-  stage.propose({type: 'level', level: LEVEL_RECEIPTS})
-  yield stage.until('the level has risen', () => route.node(route.entry).cluster.map.level === LEVEL_RECEIPTS)
-  other.send('INCR m')
-  yield stage.wait(SETTLE_MS)
-  yield* route.failOver()
-  yield* route.client.expect([1])
-  yield* other.expect(ERR_OUTCOME_UNKNOWN, 2)
-  const {receipts} = route.node(route.replica).engine.keyspace
-  yield stage.must('the later write has left a receipt', () => receipts.has(route.bucket), 0)
-  yield* route.client.call('MGET n m', ['1', '2'])
-}
-
 const LOSSES = ['kill', 'pause', 'cut'] as const
 
 export const batches: readonly Scenario[] = [
@@ -339,11 +319,6 @@ export const batches: readonly Scenario[] = [
     script: (stage: Stage) =>
       firstMasterReturns(stage, loss, loss === 'kill' ? [ERR_OUTCOME_UNKNOWN, ERR_SPENT] : ['1', 1]),
   })),
-  {
-    name: 'a request finishes in the protocol in which it began',
-    options: {...OPTIONS, level: LEVEL_RECEIPTS - 1},
-    script: upgradeMeanwhile,
-  },
   ...[true, false].map((hasRun) => ({
     name: `SWAPDB comes between two attempts, and the first has ${hasRun ? 'run' : 'not run'}`,
     options: OPTIONS,

@@ -3,7 +3,6 @@
  * are lowered, so that some KB are large.
  */
 import {keyBucket} from '../../../../src/base/crc16.ts'
-import {LEVEL_PARTS} from '../../../../src/core/cluster/peer/message.ts'
 import {SimClient} from '../../../../src/verify/sim/sim-client.ts'
 import {lowerThresholds} from '../../../../src/verify/sim/thresholds.ts'
 import {encode} from '../../../core/support.ts'
@@ -231,21 +230,6 @@ function* dataLog(stage: Stage): Script {
   large.demand(recorder.gaps === gaps, 'the data log needed a new snapshot')
 }
 
-function* lowerLevel(stage: Stage): Script {
-  const large = new Large(stage)
-  large.demand(stage.map.level < LEVEL_PARTS, 'the cluster is at the level of parts')
-  large.writeHash()
-  yield stage.must(
-    'the write is acknowledged',
-    () => {
-      large.demand(!large.isStaged() && !large.isApplying(), 'a part was sent')
-      return large.outcome === 'ok'
-    },
-    SERVED_MS,
-  )
-  yield* large.expect(large.replica, [['READONLY'], ['HLEN', large.key('hash')]], `+OK\r\n:${FIELDS}\r\n`)
-}
-
 export const promotion: Scenario = {
   name: 'the master dies while its replica applies a group',
   script: masterDiesApplying,
@@ -261,5 +245,4 @@ export const large: readonly Scenario[] = [
   {name: 'a bucket with a large value moves while it gets a large group', options: {fsync: 'everysec'}, script: move},
   {name: 'the group of a job survives a failover', script: job},
   {name: 'a synchronous data log gets a group in parts', options: {log: 'sync'}, script: dataLog},
-  {name: 'below feature level 7 a group travels in one message', options: {isMixed: true}, script: lowerLevel},
 ]

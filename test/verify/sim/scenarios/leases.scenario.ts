@@ -2,7 +2,6 @@
  * A crash is noticed by its refused connections, and costs one lease. A refusal proves nothing, and no change of the
  * lease lets two nodes serve a bucket.
  */
-import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../../../src/base/feature-level.ts'
 import {ELECTION_TIMEOUT_MS, FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX} from '../../../../src/constants.ts'
 import {SLOW_TRIP_KEPT_MS} from '../../../../src/core/cluster/membership/leases.ts'
 import {makeBusy} from '../../../../src/verify/sim/faults/busy.ts'
@@ -60,17 +59,6 @@ function* holds(stage: Stage, name: string, isTrue: () => boolean, ms: number): 
 
 function allStayUp(stage: Stage, ms: number): Script {
   return holds(stage, 'no node is down', () => !stage.map.members.some((member) => member?.isDown), ms)
-}
-
-/** Kills each older process, and starts one of this version. The feature level stays. */
-function* upgradeProcesses(stage: Stage): Script {
-  for (const [i] of stage.sim.ids.entries()) {
-    if (levelOf(stage.node(i).incarnation) === FEATURE_LEVEL) continue
-    stage.lose(i, 'kill')
-    yield* allStayUp(stage, SILENCE_MS)
-    stage.begin(i)
-    yield stage.must('the cluster is whole again', () => stage.unsettled() === null, 4 * SERVED_MS)
-  }
 }
 
 export const firewalls: readonly Scenario[] = ROLES.map((role) => ({
@@ -155,21 +143,6 @@ const changes: readonly Scenario[] = [
       yield stage.until('it holds a long lease', () => cluster.gate.leaseUntil - cluster.now > 2 * LEASE_MS_DEFAULT)
       rejectPeers(stage.sim, stage.node(master.i))
       yield failsOver(stage, master, SERVED_MS)
-    },
-  },
-  {
-    name: 'below feature level 8 a kill takes the failure timeout, and then the cluster gets the short lease',
-    options: {isMixed: true},
-    *script(stage) {
-      yield* upgradeProcesses(stage)
-      yield stage.must('the level is still the first', () => stage.map.level === LEVEL_FIRST, 0)
-      yield* holds(stage, 'leases are long', () => stage.map.lease.grantMs === LEASE_MS_MAX, 2 * LEASE_MS_MAX)
-      stage.propose({type: 'level', level: FEATURE_LEVEL})
-      yield terms(stage, LEASE_MS_DEFAULT, LEASE_MS_MAX)
-      yield terms(stage, LEASE_MS_DEFAULT)
-      const master = masterIn(stage, 'a follower')
-      stage.lose(master.i, 'kill')
-      yield failsOver(stage, master, FAILOVER_MS)
     },
   },
 ]

@@ -1,7 +1,6 @@
 /**
  * The batch of a sender outside the cluster runs once, whether the sender loses its own node or the master behind it.
  */
-import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
 import {ERR_SPENT, ERR_OUTCOME_UNKNOWN, HELLO_REQUEST} from '../../../../src/protocol/kvbatch.ts'
 import {encode} from '../../../../src/verify/sim/sim-client.ts'
 import {JOBS, LARGE, LONG, OPTIONS, SHORT, type Case} from './batches.scenario.ts'
@@ -271,14 +270,6 @@ function* transactionThroughStoppingNode(stage: Stage, isPausedFirst: boolean): 
   yield* sender.expect([1])
 }
 
-function* belowLevel(stage: Stage): Script {
-  const [route, sender] = yield* open(stage, 'master')
-  sender.send('INCR n')
-  yield* sender.readAttempt()
-  yield stage.must('it is handed back', () => sender.reasons.join() === 'off', 0)
-  yield* route.client.call('GET n', null)
-}
-
 const OF_PLACE: Readonly<Record<string, (stage: Stage, place: Place) => Script>> = {
   'a late original runs at no master': lateOriginal,
   'the node does not put back what it has popped for a sender': popForClosedConnection,
@@ -327,8 +318,7 @@ export const outside: readonly Scenario[] = [
     options: OPTIONS,
     script: (stage: Stage) => transactionThroughStoppingNode(stage, isPausedFirst),
   })),
-  {name: 'a node without a cluster map does not call its cluster older', options: OPTIONS, script: helloBeforeJoin},
-  {name: 'below level 8 no batch runs', options: {...OPTIONS, level: LEVEL_RECEIPTS - 1}, script: belowLevel},
+  {name: 'a node without a cluster map answers HELLO with LOADING', options: OPTIONS, script: helloBeforeJoin},
   ...Object.entries(OF_PLACE).flatMap(([name, script]) =>
     PLACES.map((place) => ({
       name: `${name}, with a sender at the ${place}`,

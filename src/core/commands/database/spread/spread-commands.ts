@@ -16,7 +16,7 @@
  */
 import {parseBuckets} from '../../../../base/bucket-ranges.ts'
 import {tagBucket, tagPrefix} from '../../../../base/database-tag.ts'
-import {LEVEL_SPREAD, SPREAD_PHASES, spreadDatabase, type Spread, type SpreadPhase} from '../../../../base/spread.ts'
+import {SPREAD_PHASES, spreadDatabase, type Spread, type SpreadPhase} from '../../../../base/spread.ts'
 import {isActive} from '../../../../protocol/migration.ts'
 import {requireAllKeys} from '../../../execution/admission/guard.ts'
 import {ERR_SYNTAX, type Context} from '../../../execution/context.ts'
@@ -24,7 +24,6 @@ import {ERR_NO_SUCH_DATABASE} from '../../../execution/database/databases.ts'
 import {changeCatalog, newToken} from '../../../execution/cluster-wide/catalog-change.ts'
 import {Refusal} from '../../../execution/script/shebang.ts'
 import {countHere} from '../../../execution/sizes/census.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {NO_EXPIRY, keyLength, keyOffset, pageBytes} from '../../../storage/keyspace/node.ts'
 import {loadArgument} from '../../generic/dump/load.ts'
 import {startRestore} from '../../generic/dump/restore-job.ts'
@@ -42,8 +41,6 @@ function kvspread(c: Context): void {
   if (!requireAllKeys(c, 'write')) return
   if (phase === undefined) return c.fail(ERR_SYNTAX)
   if (!(index >= 0 && index < databases.count)) return c.fail(ERR_NO_SUCH_DATABASE)
-  const refusal = levelRefusal(c.engine, LEVEL_SPREAD)
-  if (refusal !== null) return c.fail(refusal)
   const token = newToken(c)
   try {
     changeCatalog(c, (catalog) => {
@@ -179,7 +176,6 @@ export const SPREAD_COMMANDS: readonly CommandSpec[] = [
     flags: ['write', 'admin', 'no_multi', 'noscript'],
     keys: {first: 1, last: 1, step: 1, flags: ['RW', 'access', 'update']},
     formsKeys: true,
-    level: LEVEL_SPREAD,
     complexity: 'O(N) where N is the number of keys',
     summary: 'Counts, lists or deletes keys for kv database spread: COUNT, CLEAR, DROP, NAMES, HAS.',
     args: [{name: 'key', type: 'key'}, text('step'), {...text('name'), optional: true, multiple: true}],
@@ -191,7 +187,6 @@ export const SPREAD_COMMANDS: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom', 'admin', 'no_multi', 'noscript'],
     keys: {first: 1, last: 1, step: 1, flags: ['OW', 'update']},
-    level: LEVEL_SPREAD,
     complexity: 'O(N) where N is the size of the value',
     summary: 'Writes copies of keys for kv database spread.',
     args: [{name: 'key', type: 'key'}, {name: 'expiry', type: 'integer', optional: true}, text('payload')],
@@ -225,7 +220,6 @@ export const SPREAD_COMMANDS: readonly CommandSpec[] = [
     name: 'dbflush',
     arity: -1,
     flags: ['write', 'admin', 'no_multi'],
-    level: LEVEL_SPREAD,
     complexity: 'O(1)',
     summary: 'Between nodes: deletes the keys of a database in one bucket.',
     args: [

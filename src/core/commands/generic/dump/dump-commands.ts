@@ -1,5 +1,4 @@
 /** The commands that take values from one server to another. */
-import {LEVEL_RDB} from '../../../../base/feature-level.ts'
 import {dump, restore} from './dump.ts'
 import {kvload} from './load.ts'
 import {migrate} from './migrate.ts'
@@ -85,7 +84,6 @@ export const DUMP_COMMANDS: readonly CommandSpec[] = [
     flags: ['write', 'denyoom', 'admin'],
     keys: {first: 1, last: 1, step: 1, flags: ['RW', 'access', 'update']},
     formsKeys: true,
-    level: LEVEL_RDB,
     group: 'server',
     since: '7.2.4',
     complexity: 'O(N) where N is the size of the records.',

@@ -1,6 +1,4 @@
 /** DUMP and RESTORE. DUMP gives Redis' form of a value. RESTORE also takes the form that kv 0.6 gave. */
-import {LEVEL_RDB} from '../../../../base/feature-level.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {NO_EXPIRY} from '../../../storage/keyspace/node.ts'
 import {FREQUENCY_MAX} from '../../../storage/keyspace/usage.ts'
 import {isKeyTooLong} from '../../shared/arguments.ts'
@@ -9,7 +7,6 @@ import {startSteps, type Steps} from '../../../execution/running/generator-job.t
 import {LockedKey} from '../../../execution/running/locked-key.ts'
 import {EXPIRE_AT_MAX_MS} from '../expire-time.ts'
 import {bytesIn, dumpRdb} from './rdb-dump.ts'
-import {recordsDumpJob} from './records-dump.ts'
 import {startRestore} from './restore-job.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {Context} from '../../../execution/context.ts'
@@ -19,7 +16,6 @@ const BYTES_PER_COST = 4096
 
 export function dump(c: Context): void {
   if (c.lookupRead(1) === 0) return c.out.null()
-  if (levelRefusal(c.engine, LEVEL_RDB) !== null) return c.engine.startJob(c, recordsDumpJob(c))
   const dumping = dumpRdb(new LockedKey(c, 1), c.expiredAt)
   startSteps(c, {isReadOnly: true}, ({out}) => writePayload(dumping, out))
 }

@@ -1,14 +1,12 @@
 /**
- * The payload of FUNCTION DUMP and FUNCTION RESTORE, in Redis' format, which has only the sources. Below feature level
- * 7 FUNCTION DUMP returns the format of kv 0.6: the catalog's JSON (record/catalog.ts) and its CRC32, little-endian.
+ * The payload of FUNCTION DUMP and FUNCTION RESTORE, in Redis' format, which has only the sources. FUNCTION RESTORE
+ * also takes the format of kv 0.6: the catalog's JSON (record/catalog.ts) and its CRC32, little-endian.
  */
 import {crc32} from 'node:zlib'
-import {LEVEL_RDB} from '../../../../base/feature-level.ts'
 import {CATALOG_LIBRARY_BYTES_MAX} from '../../../../constants.ts'
 import {RdbError} from '../../../../rdb/format.ts'
 import {librariesIn, librariesPayload} from '../../../../rdb/payload.ts'
-import {decodeCatalog, encodeCatalog, type StoredLibrary} from '../../../../record/catalog.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
+import {decodeCatalog, type StoredLibrary} from '../../../../record/catalog.ts'
 import {ERR_PAYLOAD} from './payloads.ts'
 import {NAME, Refusal} from '../../../execution/script/shebang.ts'
 import type {Context} from '../../../execution/context.ts'
@@ -26,12 +24,7 @@ const UNDER_WAY = new WeakMap<Session, Restoring>()
 
 export function dumpLibraries({engine}: Context): Buffer {
   const {libraries} = engine.scripting.catalog
-  if (levelRefusal(engine, LEVEL_RDB) === null)
-    return librariesPayload(libraries.map(({source}) => Buffer.from(source, 'latin1')))
-  const json = encodeCatalog({libraries, scripts: []})
-  const payload = Buffer.concat([json], json.length + CRC_BYTES)
-  payload.writeUInt32LE(crc32(json), json.length)
-  return payload
+  return librariesPayload(libraries.map(({source}) => Buffer.from(source, 'latin1')))
 }
 
 /**

@@ -18,8 +18,6 @@ import {LOAD_CHANGES_MAX} from '../../../../protocol/load.ts'
 import * as op from '../../../../record/op.ts'
 import {requireAllKeys} from '../../../execution/admission/guard.ts'
 import {ERR_SYNTAX} from '../../../execution/context.ts'
-import {LEVEL_MODULE_TYPES} from '../../../../base/feature-level.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import type {Effects} from '../../../storage/changes/effects.ts'
 import type {Context} from '../../../execution/context.ts'
 
@@ -63,10 +61,9 @@ function continuesKey(records: Buffer): boolean {
   return first !== undefined && first !== op.OP_SET && first !== op.OP_DELETE
 }
 
-export function recordsProblem({engine, bucket}: Context, records: Buffer, changesMax: number): string | null {
+export function recordsProblem({bucket}: Context, records: Buffer, changesMax: number): string | null {
   let problem: string | null = null
   let changes = 0
-  const hasAllTypes = levelRefusal(engine, LEVEL_MODULE_TYPES) === null
   const fault = walkFrames(records, new RecordCursor(), (record) => {
     const {buf, keyOff, keyLen} = record
     const end = record.op === op.OP_SET_RANGE ? buf.readUInt32LE(record.fieldOff) + record.valueLen : 0
@@ -75,8 +72,6 @@ export function recordsProblem({engine, bucket}: Context, records: Buffer, chang
     else if (keyBucket(buf, keyOff, keyLen) !== bucket) problem = 'a key is of another bucket'
     else if (isReceiptKey(buf, keyOff, keyLen)) problem = 'a key has a reserved name'
     else if (end > VALUE_BYTES_MAX) problem = 'a string is too long'
-    else if (record.type >= op.PART_OF_JSON && !hasAllTypes)
-      problem = `JSON and Bloom filters need feature level ${LEVEL_MODULE_TYPES}: see kv cluster upgrade`
   })
   return fault ?? problem ?? (changes > changesMax ? `there are more than ${changesMax} changes` : null)
 }

@@ -1,7 +1,4 @@
-/**
- * Dumps a value in kv's own form (record/payload.ts): for MOVE and COPY between nodes, and for DUMP while the cluster
- * may have nodes of kv 0.6.
- */
+/** Dumps a value in kv's own form (record/payload.ts), for MOVE and COPY between nodes. */
 import {Change, NO_EXPIRY, RecordWriter} from '../../../../record/codec.ts'
 import {isLarge} from '../../../storage/keyspace/node.ts'
 import {payloadCrc, payloadFoot} from '../../../../record/payload.ts'

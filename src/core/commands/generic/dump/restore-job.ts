@@ -5,14 +5,11 @@
 import {SHARED_READ_BYTES} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../../../record/codec.ts'
 import {EVENT_GENERIC} from '../../../storage/changes/events.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {PARTS_AT_ONCE_MAX} from '../../../storage/types/registry.ts'
 import {startSteps, type Steps} from '../../../execution/running/generator-job.ts'
 import {LockedKey} from '../../../execution/running/locked-key.ts'
 import {storeLarge} from '../../shared/long-change.ts'
 import {payloadOf, type Payload} from './payloads.ts'
-import {isModuleType} from '../../../../base/modules.ts'
-import {LEVEL_MODULE_TYPES} from '../../../../base/feature-level.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {KeyType} from '../../../storage/types/type.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
@@ -21,8 +18,6 @@ import type {CommandPort, Context} from '../../../execution/context.ts'
 const CHECK_COST = 0.5
 const BUILD_COST = 2
 const BYTES_PER_COST = 1024
-/** Below this feature level, other nodes know only strings and hashes. */
-const LEVEL_ALL_TYPES = 5
 
 export interface RestoreOptions {
   /** When the key expires, or NO_EXPIRY. If the time is past, the key is not created. */
@@ -95,10 +90,7 @@ class Restoration {
       this.#bytes += partLen + valueLen
     })
     const error = yield* this.#charge(reading, CHECK_COST)
-    if (error !== null || this.#type === null || !isOneValue) return error ?? this.#payload.errorIfMalformed
-    const {name} = this.#type
-    if (isModuleType(name)) return levelRefusal(this.#engine, LEVEL_MODULE_TYPES)
-    return name === 'string' || name === 'hash' ? null : levelRefusal(this.#engine, LEVEL_ALL_TYPES)
+    return error ?? (this.#type !== null && isOneValue ? null : this.#payload.errorIfMalformed)
   }
 
   *#buildLarge(): Steps {

@@ -15,9 +15,7 @@ import {
 } from '../../shared/spec-builders.ts'
 import type {CommandSpec} from '../../../execution/command/command.ts'
 
-/** Below this feature level, other nodes cannot read the records of lists. */
-const LEVEL = 5
-const {keyed} = specsOf('generic', {complexity: 'O(N*log(N)) for N elements.', level: LEVEL})
+const {keyed} = specsOf('generic', {complexity: 'O(N*log(N)) for N elements.'})
 
 const OPERANDS = new Map(Object.entries({BY: 1, GET: 1, LIMIT: 2}))
 const ARGS = [

@@ -7,13 +7,11 @@
  *   KVFOLLOW REPORT report login        the follower's heartbeat
  *   KVFOLLOW LIMIT limit                see `ApplyLimit`; null ends it
  */
-import {LEVEL_RDB} from '../../../../base/feature-level.ts'
 import {isPermutation} from '../../../../record/catalog.ts'
 import {ERR_MIGRATION_CHANGED, FOLLOWER_SILENCE_MS, isActive, isMigration} from '../../../../protocol/migration.ts'
 import {isConverting} from '../../../../base/spread.ts'
 import {ERR_CONVERTING} from '../../../../protocol/spread-rules.ts'
 import {requireAllKeys} from '../../../execution/admission/guard.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {ERR_SYNTAX} from '../../../execution/context.ts'
 import {changeCatalog} from '../../../execution/cluster-wide/catalog-change.ts'
 import {Refusal} from '../../../execution/script/shebang.ts'
@@ -64,8 +62,6 @@ function set(c: Context): void {
   const tags = c.argc === 5 ? objectAt<number[]>(c, 4) : undefined
   if (!isMigration(migration) || !/^[0-9a-f]{16}$/.test(migration.token)) return c.fail(ERR_SYNTAX)
   if (tags !== undefined && !isPermutation(tags)) return c.fail(ERR_SYNTAX)
-  const refusal = levelRefusal(c.engine, LEVEL_RDB)
-  if (refusal !== null) return c.fail(refusal)
   const {token} = migration
   try {
     changeCatalog(c, (catalog) => {
@@ -113,7 +109,6 @@ export const FOLLOW_COMMANDS: readonly CommandSpec[] = [
     flags: ['write', 'admin', 'no_multi'],
     keys: {first: 1, last: 1, step: 1, flags: ['RW', 'access', 'update']},
     formsKeys: true,
-    level: LEVEL_RDB,
     group: 'server',
     since: '7.2.4',
     complexity: 'Depends on the commands that it applies.',

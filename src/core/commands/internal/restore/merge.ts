@@ -16,8 +16,6 @@ import {Refusal} from '../../../execution/script/shebang.ts'
 import type {RecordedCatalog, StoredUser} from '../../../../record/catalog.ts'
 import type {Catalog, RestoredCatalog} from '../../../cluster/map/catalog.ts'
 import type {CommandPort} from '../../../execution/context.ts'
-import {LEVEL_SEARCH} from '../../../../base/feature-level.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {indexesToAdd} from '../../search/index-catalog.ts'
 
 /** Throws a Refusal. */
@@ -48,8 +46,6 @@ export function merge(
   const settings = tried.filter(({why}) => why === null).map(({name, value}) => ({name, value, token}))
   const databaseEvents = config?.databaseEvents ?? 0
   const indexes = indexesToAdd({indexes: own.indexes, spread: spread ?? null}, file.indexes ?? [], token)
-  const refusal = indexes.length > 0 ? levelRefusal(engine, LEVEL_SEARCH) : null
-  if (refusal !== null) throw new Refusal(refusal)
   const hasEvents = formatEvents(databaseEvents) !== ''
   return {
     added: {

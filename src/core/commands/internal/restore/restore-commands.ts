@@ -9,11 +9,10 @@
  */
 import {isCatalogContent, isRecordedConfig, type RecordedCatalog} from '../../../../record/catalog.ts'
 import {isActive} from '../../../../protocol/migration.ts'
-import {ERR_RESTORE_CHANGED, LEVEL_RESTORE, isRestore} from '../../../../protocol/restore.ts'
+import {ERR_RESTORE_CHANGED, isRestore} from '../../../../protocol/restore.ts'
 import {isConverting} from '../../../../base/spread.ts'
 import {ERR_CONVERTING} from '../../../../protocol/spread-rules.ts'
 import {requireAllKeys} from '../../../execution/admission/guard.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {mayUse} from '../../server/config/config-operator.ts'
 import {ERR_SYNTAX, type Context} from '../../../execution/context.ts'
 import {changeCatalog} from '../../../execution/cluster-wide/catalog-change.ts'
@@ -29,8 +28,6 @@ const CATALOG_COMMANDS = ['acl|setuser', 'config|set', 'function|load']
 
 function kvrestore(c: Context): void {
   if (!requireAllKeys(c, 'write')) return
-  const refusal = levelRefusal(c.engine, LEVEL_RESTORE)
-  if (refusal !== null) return c.fail(refusal)
   try {
     if (c.is(1, 'CHECK') && c.argc === 3) check(c)
     else if (c.is(1, 'SET') && c.argc === 4) set(c)
@@ -134,7 +131,6 @@ export const RESTORE_COMMANDS: readonly CommandSpec[] = [
     flags: ['write', 'admin', 'no_multi', 'noscript'],
     keys: {first: 1, last: 1, step: 1, flags: ['RW', 'access', 'update']},
     formsKeys: true,
-    level: LEVEL_RESTORE,
     group: 'server',
     since: '7.2.4',
     complexity: 'O(N) where N is the size of the records or of the bucket.',

@@ -2,7 +2,6 @@
  * ACL LOG. Each node logs what it has denied. On the standalone port the logs of all nodes are merged by time, and the
  * entries are numbered as if one server had logged them.
  */
-import {LEVEL_MERGED_DENIALS} from '../../../../base/feature-level.ts'
 import {ERR_NOT_INTEGER} from '../../../execution/context.ts'
 import {subcommandSyntax} from '../../../execution/admission/unknown.ts'
 import {onAllNodes, procedure} from '../../../execution/cluster-wide/whole-cluster.ts'
@@ -39,13 +38,7 @@ export const ACL_LOG_PROCEDURES = [GET, RESET]
 
 export function aclLog(c: Context): void {
   if (c.argc > 3) return c.fail(subcommandSyntax(c))
-  // An older node would not answer the calls.
-  const isMerged = (c.engine.cluster?.map.level ?? 0) >= LEVEL_MERGED_DENIALS
-  if (c.argc === 3 && c.is(2, 'RESET')) {
-    if (isMerged) return onAllNodes(c, RESET, null)
-    clear(c)
-    return c.out.ok()
-  }
+  if (c.argc === 3 && c.is(2, 'RESET')) return onAllNodes(c, RESET, null)
   const wanted = c.argc === 3 ? c.index(2) : ENTRIES_DEFAULT
   if (Number.isNaN(wanted)) return c.fail(ERR_NOT_INTEGER)
   const count = Math.max(0, wanted)
@@ -55,8 +48,7 @@ export function aclLog(c: Context): void {
     out.array(entries.length)
     for (const entry of entries) writeEntry(out, entry, now)
   }
-  if (isMerged) onAllNodes(c, GET, count, reply)
-  else reply(c.out, [pageOf(c, count)])
+  onAllNodes(c, GET, count, reply)
 }
 
 /** Newest first, and in the same order on whichever node is asked. */

@@ -1,5 +1,4 @@
 /** Maps Redis' append-only settings to the logs in the nodes' data dirs. Their mode is cluster-wide. */
-import {levelNeeded} from '../../../cluster/map/entry.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../../base/fsync-mode.ts'
 import {proposalProblem} from '../../cluster/cluster-change.ts'
 import {clientText} from '../../../cluster/events/wording.ts'
@@ -41,8 +40,6 @@ function keepJournals({engine}: Context): null {
 /** Proposes the mode. It takes effect a moment later, when the map has it. */
 function agree({engine: {cluster}, session}: Context, mode: FsyncMode): string | null {
   if (!cluster) return 'there is no cluster to agree on it'
-  const level = levelNeeded('fsync')
-  if (cluster.map.level < level) return `the cluster must be at feature level ${level} first: kv cluster upgrade`
   const problem = proposalProblem(cluster)
   if (problem !== null) return problem.replace(/^ERR /, '')
   cluster.propose({type: 'fsync', mode}, clientText(session))

@@ -4,8 +4,6 @@
 import {BULK_BYTES_MAX, LEASE_MS_MAX, LEASE_MS_MIN, REQUEST_BYTES_MAX} from '../../../../constants.ts'
 import {mayDisable} from '../../../../protocol/settings.ts'
 import {INT32_MAX, type SettingValues} from '../../../../settings/table.ts'
-import {LEVEL_DATABASES} from '../../../execution/database/databases.ts'
-import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {ownZone} from '../../../execution/topology/view.ts'
 import {formatEvents, parseEvents} from '../../../storage/changes/events.ts'
 import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
@@ -21,7 +19,7 @@ const EVENTS: Setting = {
     const bits = parseEvents(value)
     if (bits === null) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
     // The setting for databases is proposed later, once all values of the command are valid (config.ts).
-    if (c.database !== null) return levelRefusal(c.engine, LEVEL_DATABASES)
+    if (c.database !== null) return null
     c.effects.events.setting = bits
     return null
   },

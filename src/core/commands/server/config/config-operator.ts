@@ -22,7 +22,7 @@ import type {Catalog, CatalogEntry} from '../../../cluster/map/catalog.ts'
 import type {Assignment} from '../../../execution/ports.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
 
-const ERR_TOO_EARLY = 'ERR the cluster stores settings from feature level 7 on: kv cluster upgrade'
+const ERR_TOO_EARLY = 'ERR this node has not joined its cluster yet: see kv cluster check'
 const NO_SECRETS = "the cluster does not store passwords: change each node's file, or use kv user set default"
 const ALWAYS_STORED = 'the cluster always has a mode: choose one with kv cluster fsync'
 

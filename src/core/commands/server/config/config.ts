@@ -57,7 +57,7 @@ function set(c: Context): void {
   const {engine} = c
   if (c.database === null || inScope(c, assignments, 'stored', 'secret').length === 0) return setOwn(c, assignments)
   if (engine.isLoading || engine.cluster?.isAdmitted === false) return c.fail(ERR_NO_MASTER)
-  // Below the feature level each node has its own settings.
+  // An engine without a cluster has nobody to agree with.
   if (engine.calls.isOn) setEverywhere(c, assignments)
   else setOwn(c, assignments)
 }
