@@ -76,15 +76,15 @@ test('increments under kill -9: none fails, and each counts once', {tags: ['ci']
   const done = new Array<number>(keys.length).fill(0)
   const errors: string[] = []
   let isOver = false
-  const work = async (lane: number): Promise<void> => {
-    for (let i = lane; !isOver; i = (i + 7) % keys.length) {
+  const work = async (worker: number): Promise<void> => {
+    for (let i = worker; !isOver; i = (i + 7) % keys.length) {
       await kv.increment(keys[i]!).then(
         () => done[i]!++,
         ({message}: ClientError) => errors.push(message),
       )
     }
   }
-  const workers = Array.from({length: 16}, (_, lane) => work(lane))
+  const workers = Array.from({length: 16}, (_, worker) => work(worker))
   const untilEachGrew = (before = [...done]): Promise<unknown> =>
     waitFor('every key is counted up', () => done.every((count, i) => count > before[i]! + 20), {timeoutMs: 60_000})
   await untilEachGrew()
@@ -101,12 +101,12 @@ test('a planned stop and a new start cost no error at all', async () => {
   const errors: ClientError[] = []
   let isOver = false
   let count = 0
-  const work = async (lane: number): Promise<void> => {
+  const work = async (worker: number): Promise<void> => {
     for (; !isOver; count++) {
-      await kv.increment(`planned:${lane}:${count % 100}`).catch((error: ClientError) => errors.push(error))
+      await kv.increment(`planned:${worker}:${count % 100}`).catch((error: ClientError) => errors.push(error))
     }
   }
-  const workers = Array.from({length: 16}, (_, lane) => work(lane))
+  const workers = Array.from({length: 16}, (_, worker) => work(worker))
   await sleep(300)
   expect(await cluster.nodes[0]!.stop()).toBe(0)
   await cluster.nodes[0]!.start(cluster.ports)

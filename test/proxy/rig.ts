@@ -164,7 +164,9 @@ export class Rig implements SessionHost {
     this.session = new Session(this, this.client)
   }
 
-  /** A rig whose client has sent PING and got its reply. Its nodes have not been probed yet, so it expects no notices. */
+  /**
+   * A rig whose client has sent PING and got its reply. Its nodes have not been probed yet, so it expects no notices.
+   */
   static connected(policy: Partial<Policy> = {}, hello?: string): Rig {
     return new Rig(policy).#ping(hello)
   }

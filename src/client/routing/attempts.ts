@@ -1,7 +1,7 @@
 /**
  * Sends a batch on the library's connections, attempt after attempt, and reads what the node says about it.
- * sent-batch.ts keeps the numbers. Lanes, blocking calls and transactions all use it, and differ only in the requests
- * that they put behind the header.
+ * sent-batch.ts keeps the numbers. CallQueues, blocking calls and transactions all use it, and differ only in the
+ * requests that they put behind the header.
  *
  * A refusal such as MOVED or CLUSTERDOWN is about one attempt. A batch in doubt stays in doubt, and goes on under its
  * number to a node that takes batches.

@@ -1,8 +1,8 @@
 /**
  * Routes, retries and times one operation. Hot path; `npm run bench -- client` measures it.
  *
- * A write, and a read near one, travels in a batch: its lane (lane.ts) sends it and hands it the reply. Any other
- * operation goes *alone*:
+ * A write, and a read near one, travels in a batch: its queue (call-queue.ts) sends it and hands it the reply. Any
+ * other operation goes *alone*:
  *
  *   start -> sent to the master as known -> reply --------------------------------------------------> succeed
  *     ^                                       |-> MOVED: at once, there
@@ -99,14 +99,14 @@ export class Operation<T> implements Call {
       if (signal.aborted) return this.#abort()
       signal.addEventListener('abort', this.#abort, {once: true})
     }
-    const {lanes} = this.#router
-    if (!lanes) return this.#try()
+    const {queues} = this.#router
+    if (!queues) return this.#try()
     try {
       this.args = keptArguments(this.args)
     } catch (error) {
       return this.#fail(error as KvError)
     }
-    lanes.add(this)
+    queues.add(this)
   }
 
   goAlone(link: ServerLink | undefined): void {
@@ -115,7 +115,7 @@ export class Operation<T> implements Call {
   }
 
   #becomeAlone(): void {
-    if (!this.#isAlone) this.#router.lanes?.wentAlone(this)
+    if (!this.#isAlone) this.#router.queues?.wentAlone(this)
     this.#isAlone = true
   }
 
@@ -277,7 +277,7 @@ export class Operation<T> implements Call {
     this.#isOver = true
     this.#pending = undefined
     if (this.#isWaiting) this.#stopWaiting()
-    if (this.#isAlone) this.#router.lanes?.endedAlone(this)
+    if (this.#isAlone) this.#router.queues?.endedAlone(this)
     this.#options?.signal?.removeEventListener('abort', this.#abort)
   }
 }

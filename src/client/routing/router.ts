@@ -9,7 +9,7 @@ import {crossSlot, MANY_BUCKETS, nameOf, type Command} from '../commands/command
 import {ClientError} from '../errors.ts'
 import {Sender} from './attempts.ts'
 import {HungNodes} from './hung-nodes.ts'
-import {Lanes} from './lanes.ts'
+import {CallQueues} from './call-queues.ts'
 import {Operation} from './operation.ts'
 import {Topology} from './topology.ts'
 import {WaitingCall} from './blocking-call.ts'
@@ -37,7 +37,7 @@ export interface RoutedReply {
 export class Router implements Routes {
   readonly settings: Settings
   readonly topology: Topology
-  readonly lanes: Lanes | undefined
+  readonly queues: CallQueues | undefined
   readonly sender: Sender | undefined
   readonly #waiting = new Set<Waiter>()
   /** The parts that close with the client, such as subscriptions, blocking calls and a pending `ready`. */
@@ -76,8 +76,8 @@ export class Router implements Routes {
     this.topology.onChange = () => this.#wakeAll()
     if (!settings.exactlyOnce) return
     this.sender = new Sender(this.topology, settings.db)
-    this.lanes = new Lanes(this, this.sender)
-    this.attach(this.lanes)
+    this.queues = new CallQueues(this, this.sender)
+    this.attach(this.queues)
     this.attach(new HungNodes(this.topology))
   }
 
@@ -220,7 +220,7 @@ export class Router implements Routes {
   /** Fails the waiting calls and closes the parts. Returns the promises of the parts that are still closing. */
   #close(error: ClientError): Promise<void>[] {
     if (this.#closed) return []
-    this.lanes?.flush()
+    this.queues?.flush()
     this.#closed = error
     for (const waiter of [...this.#waiting]) waiter.giveUp(error)
     return [...this.#attached].map((part) => part.close()).filter((end) => end !== undefined)

@@ -13,13 +13,13 @@ export interface Part {
   close(): void | Promise<void>
 }
 
-/** An operation or lane that is woken when the map changes, and failed when the client closes. */
+/** An operation or queue that is woken when the map changes, and failed when the client closes. */
 export interface Waiter {
   wake(): void
   giveUp(error: ClientError): void
 }
 
-/** An operation, as its lane sees it. */
+/** An operation, as its queue sees it. */
 export interface Call extends ReplySink {
   readonly command: Command<unknown>
   /** The command's arguments, as they were when the call was made. */
@@ -35,7 +35,7 @@ export interface Call extends ReplySink {
   giveUp(error: ClientError): void
 }
 
-/** Keeps the calls for a bucket in order, and puts writes into batches. `Lanes` implements it. */
+/** Keeps the calls for a bucket in order, and puts writes into batches. `CallQueues` implements it. */
 export interface CallOrder {
   add(call: Call): void
   wentAlone(call: Call): void
@@ -44,7 +44,7 @@ export interface CallOrder {
 
 export interface Routes {
   /** Both are undefined if the client sends no batches. */
-  readonly lanes: CallOrder | undefined
+  readonly queues: CallOrder | undefined
   readonly sender: Sender | undefined
   readonly settings: Settings
   readonly topology: Topology

@@ -21,10 +21,10 @@ export function lowerThresholds(
   cluster.sets.largeBytes = largeBytes
   if (cluster.journal) cluster.journal.window.portionBytes = partBytes
   engine.keyspace.longValueBytes = longValueBytes
-  for (const link of links.all) link.lanes.partBytes = partBytes
+  for (const link of links.all) link.sideQueues.partBytes = partBytes
   links.of = (id, incarnation) => {
     const link = linkOf(id, incarnation)
-    link.lanes.partBytes = partBytes
+    link.sideQueues.partBytes = partBytes
     return link
   }
 }

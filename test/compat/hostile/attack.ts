@@ -3,7 +3,7 @@ import {encodeCommand, rawConnection, withConnection} from '../../support/raw-co
 import type {TestServer} from '../../support/server.ts'
 import {hostileCase, strangers} from './corpus.ts'
 
-const LANES = 12
+const WORKERS = 12
 /** How long a reply to garbage is waited for: not all garbage gets one. */
 const PATIENCE_MS = 2
 /**
@@ -24,7 +24,7 @@ export async function mustServe(server: TestServer, context: string, timeoutMs =
     [['GET', 'k'], '$1\r\nv\r\n'],
   ]
   await withConnection(server.port, async (connection) => {
-    // In one packet: the garbage of the other lanes has real commands in it, a DEL of this key, or FLUSHALL.
+    // In one packet: the garbage of the other workers has real commands in it, a DEL of this key, or FLUSHALL.
     connection.write(Buffer.concat(talk.map(([args]) => encodeCommand(args))))
     for (const [args, want] of talk) {
       const got = (await connection.tryReply(timeoutMs))?.toString('latin1')
@@ -55,7 +55,7 @@ async function attackOnce(server: TestServer, seed: number, index: number): Prom
 export async function attackConnections(server: TestServer, seed: number, cases: number): Promise<number> {
   let next = 0
   let answered = 0
-  const lane = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     while (next < cases) {
       const index = next++
       const receivedBytes = await attackOnce(server, seed, index)
@@ -63,7 +63,7 @@ export async function attackConnections(server: TestServer, seed: number, cases:
       if (index % CHECK_EVERY === 0) await mustServe(server, `seed ${seed}, after case ${index}`)
     }
   }
-  await Promise.all(Array.from({length: LANES}, lane))
+  await Promise.all(Array.from({length: WORKERS}, worker))
   await mustServe(server, `seed ${seed}, after all ${cases} cases`)
   return answered
 }

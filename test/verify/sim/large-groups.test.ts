@@ -35,5 +35,5 @@ test.each(Array.from({length: 12}, (_, i) => i + 1))('seed %i', (seed) => {
   const work = seed % 2 === 0 ? {ballast: 20} : {kinds: [...KINDS, 'queue', 'score', 'stream'] as const}
   const sim = new PartsSimulation({seed, seconds: 10, ...shape, ...work, workBudget: 8})
   expect(sim.run().violations).toEqual([])
-  expect(sim.running().some(({cluster}) => cluster.links.all.some(({lanes}) => lanes.mark > 0))).toBe(true)
+  expect(sim.running().some(({cluster}) => cluster.links.all.some(({sideQueues}) => sideQueues.mark > 0))).toBe(true)
 })

@@ -281,7 +281,7 @@ export class StopDuty {
     this.isDone = isLate || live.every((member) => member.stop !== 'cluster' || isReplaced(member) || isGone(member))
     const isAcked = ({index}: Member): boolean => {
       const link = links.ofMember(index)
-      return !link?.isConnected || link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes === 0
+      return !link?.isConnected || link.unackedBytes + link.pendingBytes + link.sideQueues.queuedBytes === 0
     }
     if (own.stop === 'cluster' && live.every(isAcked))
       this.#propose({type: 'drained', node: own.id, incarnation: own.incarnation}, now)

@@ -17,12 +17,12 @@
  * on the peer any more. A new session then begins with seq 1.
  *
  * Messages to an asynchronous data log are batched for up to `lazyMs`, and count as its lag. Large messages wait in
- * lanes.ts.
+ * side-queues.ts.
  */
 import {assert} from '../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../../constants.ts'
 import {joinRows} from '../../../record/frame-rows.ts'
-import {Lanes, NO_TICKET, type BucketMessage} from './lanes.ts'
+import {SideQueues, NO_TICKET, type BucketMessage} from './side-queues.ts'
 import {MESSAGE_REFUSED, carriesPublished} from './message.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'
 import {Refusals} from './refusals.ts'
@@ -39,8 +39,8 @@ const LINK_RESEND_BYTES_PER_MS = 16 * 1024
  * does not count as late during that time.
  */
 const LINK_DISK_BYTES_PER_MS = 50 * 1024
-/** The lanes of a peer that acknowledges nothing are kept this long. */
-const LINK_LANES_MS = 60_000
+/** The side queues of a peer that acknowledges nothing are kept this long. */
+const LINK_SIDE_QUEUES_MS = 60_000
 const KIND_STREAM = 1
 const KIND_ACK = 2
 const KIND_LOOSE = 3
@@ -66,7 +66,7 @@ export function isRelayPacket(packet: Buffer): boolean {
 export class Link {
   readonly peerId: string
   readonly incarnation: string
-  readonly lanes = new Lanes()
+  readonly sideQueues = new SideQueues()
   readonly #host: LinkHost
   readonly #ownTag: number
   readonly #peerTag: number
@@ -134,24 +134,24 @@ export class Link {
     this.append(MESSAGE_REFUSED, body)
   }
 
-  /** Like `append`, but the message stays behind any that are queued in the bucket's lane. The body is copied. */
+  /** Like `append`, but the message stays behind any that are queued in the bucket's side queue. The body is copied. */
   appendFor(bucket: number, type: number, body: Buffer, ticket?: number): void {
-    if (!this.lanes.sending.has(bucket)) return this.append(type, body, ticket)
-    this.lanes.add({bucket, type, rows: [Buffer.from(body)], ...(ticket !== undefined && {ticket})})
+    if (!this.sideQueues.sending.has(bucket)) return this.append(type, body, ticket)
+    this.sideQueues.add({bucket, type, rows: [Buffer.from(body)], ...(ticket !== undefined && {ticket})})
   }
 
   /** Like `appendFor`, for a message that may be large. Its buffers are kept, so they must not change. */
   give(message: BucketMessage): void {
     if (this.isBroken || this.isClosed) return
     const {bucket, type, rows, ticket, records, largeEpoch = null} = message
-    if (this.lanes.sending.has(bucket) || largeEpoch !== null) this.lanes.add(message)
+    if (this.sideQueues.sending.has(bucket) || largeEpoch !== null) this.sideQueues.add(message)
     else this.append(type, joinRows(rows), ticket, records)
   }
 
   #feed(now: number): void {
-    if (this.lanes.isOverfull || this.lateness(now) > LINK_LANES_MS) return this.#break()
+    if (this.sideQueues.isOverfull || this.lateness(now) > LINK_SIDE_QUEUES_MS) return this.#break()
     if (this.#writer.pendingBytes > 0) this.#seal(now)
-    const completedBytes = this.lanes.feed((type, pieces) => {
+    const completedBytes = this.sideQueues.feed((type, pieces) => {
       this.#writer.appendPieces(type, pieces)
       this.#seal(now)
       return this.#outSeq
@@ -162,7 +162,7 @@ export class Link {
 
   /** Sends the appended messages at the end of a turn, unless `lazyMs` lets them wait. `now` is in monotonic ms. */
   endTurn(now: number): void {
-    if (this.lanes.sending.size > 0) this.#feed(now)
+    if (this.sideQueues.sending.size > 0) this.#feed(now)
     if (this.#writer.pendingBytes > 0 && this.#mayWait(now)) return
     this.flush(now)
   }
@@ -263,7 +263,7 @@ export class Link {
     this.isConnected = false
     this.#sent = []
     this.#writer.forget()
-    this.lanes.clear()
+    this.sideQueues.clear()
   }
 
   /**
@@ -342,7 +342,7 @@ export class Link {
     const ack = packet.readDoubleLE(28)
     if (ack <= this.#ackedSeq || ack > this.#outSeq || packet.readDoubleLE(36) > this.#inSeq) return
     this.#ackedSeq = ack
-    this.lanes.acked(ack)
+    this.sideQueues.acked(ack)
     this.#refusals.acked(ack)
     this.#progressAt = now
     this.#triedAt = now
@@ -416,7 +416,7 @@ export class Link {
     this.isBroken = true
     this.#sent = []
     this.#writer.forget()
-    this.lanes.clear()
+    this.sideQueues.clear()
     this.unackedBytes = 0
     this.unackedRecords = 0
     this.#host.broken()

@@ -33,7 +33,7 @@
  *   PAST         lines as in AGREE, newest first
  *                Where the earlier epochs of a newly copied bucket ended.
  *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes
- *                A piece of a large RECORDS or SNAPSHOT message of one bucket (lanes.ts).
+ *                A piece of a large RECORDS or SNAPSHOT message of one bucket (side-queues.ts).
  *
  * Other messages:
  *

@@ -236,12 +236,12 @@ export class SharedEviction implements Helpers {
   }
 
   /**
-   * Sends the answers behind any lane that is sending, where the deletes may wait behind a large group. If an answer
-   * overtook its deletes, the peer would ask for the same bytes again.
+   * Sends the answers behind any side queue that is sending, where the deletes may wait behind a large group. If an
+   * answer overtook its deletes, the peer would ask for the same bytes again.
    */
   #sendAnswers(): void {
     for (const [link, answer] of this.#answers) {
-      const [bucket = -1] = link.lanes.sending
+      const [bucket = -1] = link.sideQueues.sending
       link.appendFor(bucket, MESSAGE_EVICTED, answer)
     }
     this.#answers.clear()

@@ -113,7 +113,7 @@ export class CatchUp {
     for (const copy of copies) {
       if (bytes > SYNC_WINDOW_BYTES) break
       const {bucket, place, progress} = copy
-      if (this.#effects.isBusy(bucket) || link.lanes.sending.has(bucket)) continue
+      if (this.#effects.isBusy(bucket) || link.sideQueues.sending.has(bucket)) continue
       const next = this.#pick(place!, progress)
       if (next === null) {
         copy.place = {...place!, positionEpoch: 0}

@@ -63,9 +63,10 @@ interface Copy extends Asked {
   /** The stream position that the peer must acknowledge. 0 until the whole copy has been sent. */
   position: number
   /**
-   * The peer must also acknowledge the bucket's lane up to this mark (`Lanes.mark`), taken together with `position`.
+   * The peer must also acknowledge the bucket's side queue up to this mark (`SideQueues.mark`), taken together with
+   * `position`.
    */
-  laneMark: number
+  sideQueueMark: number
   isSent: boolean
   /** True once replies wait for the peer. Changes that were acknowledged before that may still be in flight to it. */
   isCounted: boolean
@@ -146,7 +147,7 @@ export class Copier {
     const begun = {
       snapshot: null,
       position: 0,
-      laneMark: 0,
+      sideQueueMark: 0,
       isSent: false,
       isCounted: false,
       askedAt: null,
@@ -273,7 +274,7 @@ export class Copier {
     for (const [index, queue] of this.#queues) {
       const link = this.#context.linkOf(index)
       if (!link?.isConnected || link.isBroken || !this.pace.hasRoom(link, 1 / 2)) continue
-      if (queue.some((copy) => isReady(copy) && !link.lanes.sending.has(copy.bucket))) return true
+      if (queue.some((copy) => isReady(copy) && !link.sideQueues.sending.has(copy.bucket))) return true
     }
     return false
   }
@@ -295,7 +296,8 @@ export class Copier {
     while (left > 0 && this.pace.hasRoom(link)) {
       // Skip buckets that are in a long change or are sending a large message.
       const at = queue.findIndex(
-        (copy) => this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket) && !link.lanes.sending.has(copy.bucket),
+        (copy) =>
+          this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket) && !link.sideQueues.sending.has(copy.bucket),
       )
       const copy = queue[at]
       if (!copy) break
@@ -385,9 +387,9 @@ export class Copier {
 
 function notePosition(copy: Copy, link: Link | null): void {
   copy.position = link?.position ?? 0
-  copy.laneMark = link?.lanes.mark ?? 0
+  copy.sideQueueMark = link?.sideQueues.mark ?? 0
 }
 
-function isAcked({bucket, position, laneMark}: Copy, link: Link | null): boolean {
-  return link !== null && link.isAcked(position) && link.lanes.isAcked(bucket, laneMark)
+function isAcked({bucket, position, sideQueueMark}: Copy, link: Link | null): boolean {
+  return link !== null && link.isAcked(position) && link.sideQueues.isAcked(bucket, sideQueueMark)
 }

@@ -23,7 +23,7 @@ const CREDIT_MS_MAX = 2
 /** Without clients a slice is this many times larger, which saves packets and system calls. */
 const IDLE_FACTOR = 5
 
-type PacedLink = Pick<Link, 'unackedBytes' | 'position' | 'isAcked' | 'lanes'>
+type PacedLink = Pick<Link, 'unackedBytes' | 'position' | 'isAcked' | 'sideQueues'>
 
 /** The copy data that was sent to a peer since it last acknowledged all such data. */
 interface Flight {
@@ -58,8 +58,8 @@ export class CopyPace {
   /** True if less than the fraction `part` of the window is in use. */
   hasRoom(link: PacedLink, part = 1): boolean {
     const limit = part * (this.#isPaced ? Math.min(this.windowBytes, PACED_WINDOW_BYTES) : this.windowBytes)
-    // Data queued in lanes has no stream position yet, so the flight cannot limit it. Require empty lanes.
-    return link.unackedBytes < limit || (link.lanes.queuedBytes === 0 && this.#flightOf(link).bytes < limit)
+    // Data queued in side queues has no stream position yet, so the flight cannot limit it. Require empty side queues.
+    return link.unackedBytes < limit || (link.sideQueues.queuedBytes === 0 && this.#flightOf(link).bytes < limit)
   }
 
   /** Records that the link has just sealed a packet with `bytes` of copy data. */

@@ -174,7 +174,7 @@ export class LogFeed {
     const asks = places.filter(({bucket, positionEpoch: epoch, seq: from}) => {
       const to = effects.seq[bucket]!
       const isOurs = this.#state[bucket] === ASKED && masterEpoch[bucket] === epoch
-      if (!isOurs || from >= to || effects.isBusy(bucket) || link.lanes.sending.has(bucket)) return false
+      if (!isOurs || from >= to || effects.isBusy(bucket) || link.sideQueues.sending.has(bucket)) return false
       const bytes = backlog.pick({bucket, from, to, epochOf: () => epoch, reach: LOG_REACH_BYTES}, left)
       left -= Math.max(0, bytes)
       return bytes >= 0

@@ -145,8 +145,8 @@ export class LogFeeds {
       let buckets = 0
       for (let one = 0; one < BUCKET_COUNT; one++) if (masterEpoch[one] !== 0 && !feed.isFollowing(one)) buckets++
       if (!link) return {index, buckets, records: 0, bytes: 0, ms: 0}
-      const records = link.unackedRecords + link.pendingRecords + link.lanes.queuedRecords
-      const bytes = link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes
+      const records = link.unackedRecords + link.pendingRecords + link.sideQueues.queuedRecords
+      const bytes = link.unackedBytes + link.pendingBytes + link.sideQueues.queuedBytes
       return {index, buckets, records, bytes, ms: link.lateness(now)}
     })
   }

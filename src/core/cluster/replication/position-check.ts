@@ -11,8 +11,8 @@ import type {Position} from '../peer/message.ts'
 export function askIfSame(effects: Effects, link: Link | null, positions: readonly Position[]): void {
   for (const {bucket} of positions) effects.unsettle(bucket)
   if (!link) return
-  // The question must not overtake records that still wait in a lane.
-  const {sending} = link.lanes
+  // The question must not overtake records that still wait in a side queue.
+  const {sending} = link.sideQueues
   const direct = positions.filter(({bucket}) => !sending.has(bucket))
   if (direct.length > 0) link.append(MESSAGE_AGREE, encodePositions(direct), effects.ticket)
   for (const position of positions.filter(({bucket}) => sending.has(bucket)))

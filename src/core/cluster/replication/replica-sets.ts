@@ -7,8 +7,8 @@
  * copied, and only get the records. When a bucket's required peers have executed everything up to ticket t, its changes
  * up to t are acknowledged. A bucket needs no other bookkeeping.
  *
- * A large group is sorted out of the turn's records and goes to its bucket's lane of each link (peer/lanes.ts), and so
- * do the bucket's later records while that lane is sending.
+ * A large group is sorted out of the turn's records and goes to its bucket's side queue of each link
+ * (peer/side-queues.ts), and so do the bucket's later records while that side queue is sending.
  */
 import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
 import {RecordWriter} from '../../../record/codec.ts'
@@ -123,7 +123,7 @@ export class ReplicaSets {
 
   /** True while a large group of the bucket is being sent to a peer that holds up replies. */
   isSending(bucket: number): boolean {
-    return this.#setOf[bucket]?.required.some((index) => this.#linkOf(index)?.lanes.sending.has(bucket)) ?? false
+    return this.#setOf[bucket]?.required.some((index) => this.#linkOf(index)?.sideQueues.sending.has(bucket)) ?? false
   }
 
   /** True if no reply has to wait for a peer or a sync: there are no required peers, and the mode is not `always`. */
@@ -146,7 +146,7 @@ export class ReplicaSets {
     let missing = 0
     for (const index of set.required) {
       const link = this.#linkOf(index)
-      if (!link || link.cleanTicket < ticket || link.lanes.cleanTicket(bucket) < ticket) missing++
+      if (!link || link.cleanTicket < ticket || link.sideQueues.cleanTicket(bucket) < ticket) missing++
     }
     return missing <= (this.acksMajority ? set.required.length / 2 : 0)
   }
@@ -188,7 +188,7 @@ export class ReplicaSets {
 
   #flushSet(set: ReplicaSet): void {
     if (set.writer.pendingBytes === 0) return
-    if (set.writer.pendingBytes > this.largeBytes || this.#hasLanes(set)) return this.#flushSorted(set)
+    if (set.writer.pendingBytes > this.largeBytes || this.#hasSideQueues(set)) return this.#flushSorted(set)
     const {recordCount} = set.writer
     const frames = set.writer.frame()
     if (this.dropEvery > 0 && ++this.#frames % this.dropEvery === 0) return
@@ -199,8 +199,8 @@ export class ReplicaSets {
     for (const index of set.indexes) this.#linkOf(index)?.append(MESSAGE_RECORDS, frames, ticket, recordCount)
   }
 
-  #hasLanes({indexes}: ReplicaSet): boolean {
-    for (const index of indexes) if ((this.#linkOf(index)?.lanes.sending.size ?? 0) > 0) return true
+  #hasSideQueues({indexes}: ReplicaSet): boolean {
+    for (const index of indexes) if ((this.#linkOf(index)?.sideQueues.sending.size ?? 0) > 0) return true
     return false
   }
 
@@ -209,7 +209,7 @@ export class ReplicaSets {
     const {recordCount} = writer
     const rows = writer.frames()
     const links = indexes.flatMap((index) => this.#linkOf(index) ?? [])
-    const sending = links.flatMap((link) => [...link.lanes.sending])
+    const sending = links.flatMap((link) => [...link.sideQueues.sending])
     const fitsLog = bytesOf(rows) <= this.entryBytesMax
     const sorted =
       !fitsLog || links.length > 0

@@ -70,7 +70,7 @@ ${timeAxis(axis, bottom)}
 }
 
 /** Bars in rows, on the same axis of time as the charts. */
-export function lanes(
+export function tracks(
   rows: readonly {readonly name: string; readonly bands: readonly Band[]}[],
   durationMs: number,
 ): Markup {

@@ -1,7 +1,7 @@
 /**
  * The sections below the report's head: charts with the faults in the background, tables, findings and detailed lists.
  */
-import {chart, lanes, legend} from './chart.ts'
+import {chart, tracks, legend} from './chart.ts'
 import {faultFigures, GROUP_NAMES, groupOf, PHASES} from './fault-figures.ts'
 import {clock, count, duration, plural} from './figures.ts'
 import {RULE_NAMES, ruleText} from './head.ts'
@@ -58,7 +58,7 @@ ${legend(['blue', 'median'], ['orange', '99th percentile'], ['grey', 'longest'])
 <div class="scroll">${latencyChart(record, bands)}</div>
 <h3>Faults</h3>
 ${legend(...groups.map((name): [string, string] => [groupClass(name), name]))}
-<div class="scroll">${lanes(rows, durationMs)}</div></section>`
+<div class="scroll">${tracks(rows, durationMs)}</div></section>`
 }
 
 function latencyChart({samples, durationMs}: RunRecord, bands: readonly Band[]): Markup {

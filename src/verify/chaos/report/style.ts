@@ -86,7 +86,7 @@ svg.solid .band { opacity: 0.9; }
 .ink { color: var(--ink); } .blue { color: var(--blue); } .orange { color: var(--orange); } .grey { color: var(--grey); } .red { color: var(--bad); }
 .g-processes { color: var(--processes); } .g-pauses { color: var(--pauses); } .g-network { color: var(--network); }
 .g-members { color: var(--members); } .g-datalog { color: var(--datalog); }
-.timeline .lane { fill: var(--soft); }
+.timeline .track { fill: var(--soft); }
 .timeline .bar rect { fill: var(--grey); }
 .timeline .bar.writes rect { fill: var(--blue); }
 .timeline .bar.failed rect { fill: none; stroke: var(--grey); stroke-dasharray: 3 2; }

@@ -1,5 +1,5 @@
 /**
- * Draws the history of one key, with a lane for each client and a bar for each operation. Contradicting operations are
+ * Draws the history of one key, with a track for each client and a bar for each operation. Contradicting operations are
  * red. Starts and ends are evenly spaced in their order, because only the order matters, and the last write may be
  * minutes older than the read that missed it.
  */
@@ -12,7 +12,7 @@ const LEFT = 4
 /** The widths reserved for the clients' names, and for the label of the last bar. */
 const NAMES = 80
 const LAST = 60
-const LANE = 46
+const TRACK = 46
 const TOP = 10
 const LABEL_CHARS_MAX = 13
 
@@ -21,18 +21,18 @@ export function timeline({key, operations, culprits = []}: Finding): Markup {
   stamps.sort((a, b) => a - b)
   const places = new Map(stamps.map((stamp, i) => [stamp, LEFT + i * UNIT]))
   const right = LEFT + (stamps.length + 1) * UNIT
-  const names = [...new Set(operations.map(laneOf))].sort(byNumber)
-  const height = TOP + names.length * LANE + 8
-  const middle = (name: string): number => TOP + names.indexOf(name) * LANE + 30
+  const names = [...new Set(operations.map(trackOf))].sort(byNumber)
+  const height = TOP + names.length * TRACK + 8
+  const middle = (name: string): number => TOP + names.indexOf(name) * TRACK + 30
   const rows = names.map((name) => {
     return markup`<line class="grid" x1="0" x2="${right}" y1="${middle(name)}" y2="${middle(name)}"/>`
   })
   const bars = operations.map((operation, i) => {
     const end = isOpen(operation.end) ? right : places.get(operation.end)!
-    return drawBar(operation, places.get(operation.start)!, end, middle(laneOf(operation)), culprits.includes(i))
+    return drawBar(operation, places.get(operation.start)!, end, middle(trackOf(operation)), culprits.includes(i))
   })
   const labels = names.map((name) => {
-    return markup`<text class="lane" x="${NAMES - 10}" y="${middle(name)}" dy="0.32em" text-anchor="end">${name}</text>`
+    return markup`<text class="track" x="${NAMES - 10}" y="${middle(name)}" dy="0.32em" text-anchor="end">${name}</text>`
   })
   // The names stay where they are when the rest is scrolled.
   return markup`<div class="history"><svg class="timeline" width="${NAMES}" height="${height}" aria-hidden="true">${labels}</svg>
@@ -72,7 +72,7 @@ export function describe({kind, value, expected, group, id}: Operation): string 
   }
 }
 
-function laneOf({client, kind}: Operation): string {
+function trackOf({client, kind}: Operation): string {
   if (client !== undefined) return `client ${client}`
   return kind === 'expire' ? 'time' : 'client ?'
 }

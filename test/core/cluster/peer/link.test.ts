@@ -159,11 +159,11 @@ test.each<[string, (link: Link) => void]>([
   expect([a.heard, a.link.isAcked(1)]).toEqual([['lost', 'refused'], true])
 })
 
-/** Its peer has acknowledged nothing of a lane for too long. */
+/** Its peer has acknowledged nothing of a side queue for too long. */
 function breakStream({link, sent}: End): void {
   link.append(1, Buffer.from('lost'))
   link.flush(0)
-  link.lanes.add({bucket: 1, type: 1, rows: [Buffer.from('lost')]})
+  link.sideQueues.add({bucket: 1, type: 1, rows: [Buffer.from('lost')]})
   link.endTurn(3_600_000)
   sent.length = 0
   expect(link.isBroken).toBe(true)

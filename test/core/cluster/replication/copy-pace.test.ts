@@ -1,7 +1,7 @@
 /** Copies are paced while clients are active, run freely when they are not, and never starve. */
 import {expect, test} from 'vitest'
 import {SYNC_WINDOW_BYTES} from '../../../../src/constants.ts'
-import {Lanes} from '../../../../src/core/cluster/peer/lanes.ts'
+import {SideQueues} from '../../../../src/core/cluster/peer/side-queues.ts'
 import {
   ACTIVE_MS,
   CopyPace,
@@ -11,7 +11,7 @@ import {
 } from '../../../../src/core/cluster/replication/copy-pace.ts'
 
 class FakeLink {
-  readonly lanes = new Lanes()
+  readonly sideQueues = new SideQueues()
   unackedBytes = 0
   position = 0
   acked = 0

@@ -1,7 +1,7 @@
 /** Sets of peers come and go; whoever is a bucket's peer gets its records, each once. */
 import {expect, test} from 'vitest'
 import {Engine} from '../../../../src/core/engine.ts'
-import {Lanes} from '../../../../src/core/cluster/peer/lanes.ts'
+import {SideQueues} from '../../../../src/core/cluster/peer/side-queues.ts'
 import {ReplicaSets} from '../../../../src/core/cluster/replication/replica-sets.ts'
 import {RecordCursor, walkFrames} from '../../../../src/record/codec.ts'
 import {setOf} from '../../../record/make.ts'
@@ -17,7 +17,7 @@ test('a bucket that goes through many peers: those before it are forgotten, thei
   const cursor = new RecordCursor()
   const linkOf = (slot: number): Link =>
     ({
-      lanes: new Lanes(),
+      sideQueues: new SideQueues(),
       append: (_: number, frames: Buffer) => {
         walkFrames(Buffer.from(frames), cursor, ({bucket, seq}) => got.push(`${slot}: ${bucket}.${seq}`))
       },

@@ -155,10 +155,10 @@ describe('the page', () => {
     elementsOf(page)
   })
 
-  test('a violation is drawn: a lane for each client, what contradicts each other marked', () => {
+  test('a violation is drawn: a track for each client, what contradicts each other marked', () => {
     const page = reportHtml(makeRecord())
     const picture = page.slice(page.indexOf('register:17:'), page.indexOf('<h2>Over time'))
-    expect([...picture.matchAll(/class="lane"[^>]*>([^<]*)/g)].map(([, name]) => name)).toEqual([
+    expect([...picture.matchAll(/class="track"[^>]*>([^<]*)/g)].map(([, name]) => name)).toEqual([
       'client 0',
       'client 1',
       'client 2',

@@ -1,6 +1,6 @@
 /**
- * Gathers the parts of large messages (peer/lanes.ts), one message for each bucket. Nothing of a message is applied or
- * logged before its last part is here, so a master that dies midway leaves no trace.
+ * Gathers the parts of large messages (peer/side-queues.ts), one message for each bucket. Nothing of a message is
+ * applied or logged before its last part is here, so a master that dies midway leaves no trace.
  *
  * Each frame is checked as soon as it is complete. The last part then costs no more than the others, and the replica
  * can accept or refuse the whole message before it acknowledges that part. The connection has already checked the bytes

@@ -51,7 +51,7 @@ class Pair {
   }
 
   drain(): void {
-    while (this.near.lanes.sending.size > 0) this.turn()
+    while (this.near.sideQueues.sending.size > 0) this.turn()
   }
 }
 
@@ -71,15 +71,15 @@ test('only its own bucket counts as unacknowledged meanwhile', () => {
   const {near} = pair
   pair.giveLarge(1, 5)
   pair.turn()
-  expect([near.lanes.cleanTicket(1), near.lanes.cleanTicket(2), near.cleanTicket]).toEqual([
+  expect([near.sideQueues.cleanTicket(1), near.sideQueues.cleanTicket(2), near.cleanTicket]).toEqual([
     TICKET - 1,
     Infinity,
     Infinity,
   ])
-  expect(near.lanes.isAcked(1, near.lanes.mark)).toBe(false)
+  expect(near.sideQueues.isAcked(1, near.sideQueues.mark)).toBe(false)
   pair.drain()
-  expect(near.lanes.cleanTicket(1)).toBe(Infinity)
-  expect(near.lanes.isAcked(1, near.lanes.mark)).toBe(true)
+  expect(near.sideQueues.cleanTicket(1)).toBe(Infinity)
+  expect(near.sideQueues.isAcked(1, near.sideQueues.mark)).toBe(true)
 })
 
 test("a message above the link's buffer does not break it, and only a window is under way", () => {
@@ -108,5 +108,5 @@ test('a message that no log could take breaks the link, and so does a peer that 
   silent.giveLarge(1, 10)
   silent.near.endTurn(0)
   silent.near.endTurn(120_000)
-  for (const {near} of [oversized, silent]) expect([near.isBroken, near.lanes.queuedBytes]).toEqual([true, 0])
+  for (const {near} of [oversized, silent]) expect([near.isBroken, near.sideQueues.queuedBytes]).toEqual([true, 0])
 })

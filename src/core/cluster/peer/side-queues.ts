@@ -1,13 +1,13 @@
 /**
- * The messages that wait beside a link's stream, one lane for each bucket.
+ * The messages that wait beside a link's stream, one side queue for each bucket.
  *
  * A large message would fill the link's buffer and the socket, and delay other buckets, Raft and leases. So it waits in
- * its bucket's lane and enters the stream as PART messages, a window at a time. Later messages about that bucket wait
- * behind it. A peer therefore gets the messages of each bucket in order, while other buckets overtake them. Lanes take
- * turns.
+ * its bucket's side queue and enters the stream as PART messages, a window at a time. Later messages about that bucket
+ * wait behind it. A peer therefore gets the messages of each bucket in order, while other buckets overtake them. Side
+ * queues take turns.
  *
- * The link's `cleanTicket` does not cover what went through a lane, or one large group would delay the replies of every
- * bucket.
+ * The link's `cleanTicket` does not cover what went through a side queue, or one large group would delay the replies of
+ * every bucket.
  */
 import {LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
 import {bytesOf} from '../../../record/frame-rows.ts'
@@ -40,7 +40,7 @@ export type SendPacket = (type: number, pieces: readonly Buffer[]) => number
 
 interface Entry {
   readonly message: BucketMessage
-  /** The entry's serial number across all lanes, starting at 1. */
+  /** The entry's serial number across all side queues, starting at 1. */
   readonly number: number
   readonly bytes: number
   /** The total bytes sent so far. `row` and `rowOffset` are the corresponding position in `message.rows`. */
@@ -51,22 +51,22 @@ interface Entry {
   position: number
 }
 
-interface Lane {
+interface SideQueue {
   /** The unacknowledged entries. The first `sentCount` of them were sent completely. */
   readonly entries: Entry[]
   sentCount: number
 }
 
-export class Lanes {
+export class SideQueues {
   /** The size of one part. Tests lower it. */
   partBytes = PART_BYTES
   /** Bytes and records that were not sent yet. */
   queuedBytes = 0
   queuedRecords = 0
-  /** The number of the last entry that was added to any lane. */
+  /** The number of the last entry that was added to any side queue. */
   mark = 0
-  readonly #lanes = new Map<number, Lane>()
-  /** Buckets whose lanes have something to send, in the order of their turns. */
+  readonly #sideQueues = new Map<number, SideQueue>()
+  /** Buckets whose side queues have something to send, in the order of their turns. */
   readonly sending = new Set<number>()
   #unacked: {readonly position: number; readonly bytes: number}[] = []
   #hasOversized = false
@@ -81,9 +81,9 @@ export class Lanes {
 
   add(message: BucketMessage): void {
     const bytes = bytesOf(message.rows)
-    const lane = this.#lanes.get(message.bucket) ?? {entries: [], sentCount: 0}
-    lane.entries.push({message, number: ++this.mark, bytes, sentBytes: 0, row: 0, rowOffset: 0, position: Infinity})
-    this.#lanes.set(message.bucket, lane)
+    const queue = this.#sideQueues.get(message.bucket) ?? {entries: [], sentCount: 0}
+    queue.entries.push({message, number: ++this.mark, bytes, sentBytes: 0, row: 0, rowOffset: 0, position: Infinity})
+    this.#sideQueues.set(message.bucket, queue)
     this.sending.add(message.bucket)
     this.queuedBytes += bytes
     this.queuedRecords += message.records ?? 0
@@ -99,26 +99,26 @@ export class Lanes {
     let completed = 0
     for (const bucket of this.sending) {
       if (room <= 0) break
-      const lane = this.#lanes.get(bucket)!
-      const entry = lane.entries[lane.sentCount]!
+      const queue = this.#sideQueues.get(bucket)!
+      const entry = queue.entries[queue.sentCount]!
       const {type, rows, records = 0, largeEpoch = null} = entry.message
       const before = entry.sentBytes
       if (largeEpoch === null) entry.sentBytes = entry.bytes
       const position = largeEpoch === null ? send(type, rows) : send(MESSAGE_PART, this.#nextPart(entry, largeEpoch))
-      // Sending can break the link, which clears the lanes.
-      if (this.#lanes.size === 0) return 0
+      // Sending can break the link, which clears the side queues.
+      if (this.#sideQueues.size === 0) return 0
       const bytes = entry.sentBytes - before
       this.#unacked.push({position, bytes})
       this.queuedBytes -= bytes
       room -= bytes
       if (entry.sentBytes === entry.bytes) {
         entry.position = position
-        lane.sentCount++
+        queue.sentCount++
         this.queuedRecords -= records
         if (largeEpoch !== null) completed += entry.bytes
       }
       this.sending.delete(bucket)
-      if (lane.sentCount < lane.entries.length) this.sending.add(bucket)
+      if (queue.sentCount < queue.entries.length) this.sending.add(bucket)
     }
     return completed
   }
@@ -142,35 +142,36 @@ export class Lanes {
 
   /** Removes the entries that the peer has acknowledged up to this position of the link. */
   acked(position: number): void {
-    if (this.#lanes.size === 0) return
+    if (this.#sideQueues.size === 0) return
     this.#unacked = this.#unacked.filter((sent) => sent.position > position)
-    for (const [bucket, lane] of this.#lanes) {
-      const count = lane.entries.findIndex((entry) => entry.position > position)
-      if (count < 0) this.#lanes.delete(bucket)
-      else lane.sentCount -= lane.entries.splice(0, count).length
+    for (const [bucket, queue] of this.#sideQueues) {
+      const count = queue.entries.findIndex((entry) => entry.position > position)
+      if (count < 0) this.#sideQueues.delete(bucket)
+      else queue.sentCount -= queue.entries.splice(0, count).length
     }
   }
 
   /**
-   * The highest ticket up to which the peer has executed the records of this bucket's lane. This is on the request
-   * path.
+   * The highest ticket up to which the peer has executed the records of this bucket's side queue. This is on the
+   * request path.
    */
   cleanTicket(bucket: number): number {
-    if (this.#lanes.size === 0) return NO_TICKET
-    for (const {message} of this.#lanes.get(bucket)?.entries ?? [])
+    if (this.#sideQueues.size === 0) return NO_TICKET
+    for (const {message} of this.#sideQueues.get(bucket)?.entries ?? [])
       if (message.ticket !== undefined) return message.ticket - 1
     return NO_TICKET
   }
 
   /**
-   * True if the peer has executed every entry that was in this bucket's lane when `Lanes.mark` had the value `mark`.
+   * True if the peer has executed every entry that was in this bucket's side queue when `SideQueues.mark` had the value
+   * `mark`.
    */
   isAcked(bucket: number, mark: number): boolean {
-    return (this.#lanes.get(bucket)?.entries[0]!.number ?? Infinity) > mark
+    return (this.#sideQueues.get(bucket)?.entries[0]!.number ?? Infinity) > mark
   }
 
   clear(): void {
-    this.#lanes.clear()
+    this.#sideQueues.clear()
     this.sending.clear()
     this.#unacked = []
     this.queuedBytes = this.queuedRecords = 0

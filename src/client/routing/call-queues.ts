@@ -1,28 +1,29 @@
 /**
  * Decides at the end of each turn how its calls leave. Hot path; `npm run bench -- client` measures it.
  *
- * A bucket has a lane (lane.ts) from the turn in which a call writes to it until all its calls are answered. Every call
- * for that bucket goes through the lane, also the reads before the write. Other calls go alone, and are only counted,
- * because a batch must not begin before they are over. On a standalone port the whole database is one bucket.
+ * A bucket has a queue (call-queue.ts) from the turn in which a call writes to it until all its calls are answered.
+ * Every call for that bucket goes through the queue, also the reads before the write. Other calls go alone, and are
+ * only counted, because a batch must not begin before they are over. On a standalone port the whole database is one
+ * bucket.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {lacksBatches, type Sender} from './attempts.ts'
-import {Lane, isBatchMaterial, type LaneOwner} from './lane.ts'
+import {CallQueue, isBatchMaterial, type CallQueueOwner} from './call-queue.ts'
 import type {Call, CallOrder, Part, Routes} from './routes.ts'
 
-/** For the commands without a key on the cluster port. It never has a lane. */
+/** For the commands without a key on the cluster port. It never has a queue. */
 const NO_BUCKET = BUCKET_COUNT
-/** The shortest time between two checks for timeouts, because each check visits every call in every lane. */
+/** The shortest time between two checks for timeouts, because each check visits every call in every queue. */
 const EXPIRY_PAUSE_MS = 5
 
-export class Lanes implements CallOrder, LaneOwner, Part {
+export class CallQueues implements CallOrder, CallQueueOwner, Part {
   readonly routes: Routes
   readonly sender: Sender
-  readonly #lanes = new Map<number, Lane>()
+  readonly #queues = new Map<number, CallQueue>()
   readonly #loneCounts = new Uint32Array(BUCKET_COUNT + 1)
   #turn: Call[] = []
   #hasWrites = false
-  #due: Lane[] = []
+  #due: CallQueue[] = []
   #isScheduled = false
   #timer: NodeJS.Timeout | undefined
   /** When the timer is due, monotonic ms. */
@@ -53,32 +54,32 @@ export class Lanes implements CallOrder, LaneOwner, Part {
 
   endedAlone(call: Call): void {
     const bucket = this.#bucketOf(call)
-    if (--this.#loneCounts[bucket]! > 0 || this.#lanes.size === 0) return
-    const lane = this.#lanes.get(bucket)
-    if (lane) this.advanceSoon(lane)
+    if (--this.#loneCounts[bucket]! > 0 || this.#queues.size === 0) return
+    const queue = this.#queues.get(bucket)
+    if (queue) this.advanceSoon(queue)
   }
 
   hasLoneCalls(bucket: number): boolean {
     return this.#loneCounts[bucket]! > 0
   }
 
-  advanceSoon(lane: Lane): void {
-    this.#markDue(lane)
+  advanceSoon(queue: CallQueue): void {
+    this.#markDue(queue)
     if (this.#isScheduled) return
     this.#isScheduled = true
     // A tick that a microtask asks for comes after all microtasks.
     queueMicrotask(() => process.nextTick(this.#endTurn))
   }
 
-  remove(lane: Lane): void {
-    if (this.#lanes.get(lane.bucket) === lane) this.#lanes.delete(lane.bucket)
-    if (this.#lanes.size === 0) this.#onEmpty?.()
+  remove(queue: CallQueue): void {
+    if (this.#queues.get(queue.bucket) === queue) this.#queues.delete(queue.bucket)
+    if (this.#queues.size === 0) this.#onEmpty?.()
   }
 
-  /** Called when the client closes. Resolves when the lanes are empty, so queued calls have been sent too. */
+  /** Called when the client closes. Resolves when the queues are empty, so queued calls have been sent too. */
   close(): Promise<void> | undefined {
     clearTimeout(this.#timer)
-    return this.#lanes.size === 0 ? undefined : new Promise((resolve) => (this.#onEmpty = resolve))
+    return this.#queues.size === 0 ? undefined : new Promise((resolve) => (this.#onEmpty = resolve))
   }
 
   readonly #endTurn = (): void => {
@@ -91,42 +92,42 @@ export class Lanes implements CallOrder, LaneOwner, Part {
     const {topology} = this.routes
     const turn = this.#turn
     this.#turn = []
-    if (this.#hasWrites) for (const call of turn) this.#openLaneFor(call)
+    if (this.#hasWrites) for (const call of turn) this.#openQueueFor(call)
     this.#hasWrites = false
-    const hasLanes = this.#lanes.size > 0
-    const nowMs = hasLanes ? performance.now() : 0
+    const hasQueues = this.#queues.size > 0
+    const nowMs = hasQueues ? performance.now() : 0
     for (const call of turn) {
-      const lane = hasLanes ? this.#lanes.get(this.#bucketOf(call)) : undefined
-      if (lane) this.#enter(lane, call, nowMs)
+      const queue = hasQueues ? this.#queues.get(this.#bucketOf(call)) : undefined
+      if (queue) this.#enter(queue, call, nowMs)
       else if (!call.isOver) call.goAlone(topology.linkFor(call.command.bucket))
     }
     if (this.#due.length > 0) this.sender.together(() => this.#advanceDue(nowMs))
   }
 
-  #openLaneFor(call: Call): void {
+  #openQueueFor(call: Call): void {
     const bucket = this.#bucketOf(call)
-    if (call.command.isRead || this.#lanes.has(bucket) || !isBatchMaterial(call.command)) return
+    if (call.command.isRead || this.#queues.has(bucket) || !isBatchMaterial(call.command)) return
     const connection = this.routes.topology.linkFor(bucket)?.connection
-    if (!connection || !lacksBatches(connection)) this.#lanes.set(bucket, new Lane(this, bucket))
+    if (!connection || !lacksBatches(connection)) this.#queues.set(bucket, new CallQueue(this, bucket))
   }
 
-  #enter(lane: Lane, call: Call, nowMs: number): void {
-    lane.add(call)
-    this.#markDue(lane)
+  #enter(queue: CallQueue, call: Call, nowMs: number): void {
+    queue.add(call)
+    this.#markDue(queue)
     this.#expireAt(nowMs + call.patienceMs(nowMs))
   }
 
-  #markDue(lane: Lane): void {
-    if (!lane.isDue) this.#due.push(lane)
-    lane.isDue = true
+  #markDue(queue: CallQueue): void {
+    if (!queue.isDue) this.#due.push(queue)
+    queue.isDue = true
   }
 
   #advanceDue(nowMs: number): void {
     const due = this.#due
     this.#due = []
-    for (const lane of due) {
-      lane.isDue = false
-      lane.advance(nowMs)
+    for (const queue of due) {
+      queue.isDue = false
+      queue.advance(nowMs)
     }
   }
 
@@ -142,7 +143,7 @@ export class Lanes implements CallOrder, LaneOwner, Part {
   #expire(): void {
     const nowMs = performance.now()
     let nextMs = Infinity
-    for (const lane of this.#lanes.values()) nextMs = Math.min(nextMs, lane.expire(nowMs))
+    for (const queue of this.#queues.values()) nextMs = Math.min(nextMs, queue.expire(nowMs))
     this.#expiryMs = Infinity
     this.#expireAt(nowMs + nextMs)
   }

@@ -2,7 +2,7 @@
  * The calls for one bucket, or for the database of a standalone port, while some of them write. They leave in their
  * order, one batch at a time (sent-batch.ts says why). Hot path; `npm run bench -- client` measures it.
  *
- *   queue -> front -> header and requests -> replies, in order
+ *   rest  -> front -> header and requests -> replies, in order
  *              ^  |                           '-> a setback or a loss: the unanswered calls stay in front
  *              |  '-> no write among them, not batchable, or the node takes no batches: each goes alone (operation.ts)
  *              '---- at once, or after a backoff or a change of the map
@@ -23,18 +23,18 @@ import type {Call, Routes, Waiter} from './routes.ts'
 /** A batch takes no more requests once it has about this size. Requests that the node hands back are sent again. */
 const BATCH_BYTES_MAX = 256 * 1024
 
-/** The interface that a lane needs from the set of all lanes. */
-export interface LaneOwner {
+/** The interface that a queue needs from the set of all queues. */
+export interface CallQueueOwner {
   readonly routes: Routes
   readonly sender: Sender
   /**
-   * True if calls for this bucket were sent outside a batch and have not ended. The lane is advanced when the last one
+   * True if calls for this bucket were sent outside a batch and have not ended. The queue is advanced when the last one
    * ends.
    */
   hasLoneCalls(bucket: number): boolean
   /** Calls `advance` when the callers that have just got replies have made their next calls. */
-  advanceSoon(lane: Lane): void
-  remove(lane: Lane): void
+  advanceSoon(queue: CallQueue): void
+  remove(queue: CallQueue): void
 }
 
 /**
@@ -45,17 +45,17 @@ export function isBatchMaterial(command: Command<unknown>): boolean {
   return !command.ahead && !command.leavesNoReceipt && (command.bucket !== ANY_BUCKET || isScript(command))
 }
 
-export class Lane implements ReplySink, Waiter {
+export class CallQueue implements ReplySink, Waiter {
   readonly bucket: number
-  /** True while the lane is on its owner's list for `advance`. */
+  /** True while the queue is on its owner's list for `advance`. */
   isDue = false
-  readonly #owner: LaneOwner
+  readonly #owner: CallQueueOwner
   readonly #attempts: Attempts
   /** The unanswered calls of the batch, or those that the next batch begins with. */
   #front: Call[] = []
-  /** The calls behind them, from `#queueAt` on. */
-  #queue: Call[] = []
-  #queueAt = 0
+  /** The calls behind them, from `#restAt` on. */
+  #rest: Call[] = []
+  #restAt = 0
   /** Requests of the attempt in flight that the connection has not reported yet, and those that had a setback. */
   #owedCount = 0
   #heldCount = 0
@@ -63,17 +63,17 @@ export class Lane implements ReplySink, Waiter {
   #setback: Setback | undefined
   /** Setbacks since the last reply. */
   #failures = 0
-  /** Set while the lane waits for a connection or for the end of a pause. Each wait has a new object. */
+  /** Set while the queue waits for a connection or for the end of a pause. Each wait has a new object. */
   #wait: {timer?: NodeJS.Timeout} | undefined
 
-  constructor(owner: LaneOwner, bucket: number) {
+  constructor(owner: CallQueueOwner, bucket: number) {
     this.#owner = owner
     this.bucket = bucket
     this.#attempts = new Attempts(owner.sender)
   }
 
   add(call: Call): void {
-    this.#queue.push(call)
+    this.#rest.push(call)
   }
 
   /** Sends what can be sent now. */
@@ -125,24 +125,24 @@ export class Lane implements ReplySink, Waiter {
   #fillFront(): void {
     if (this.#front.length > 0) this.#front = this.#front.filter(isAwaited)
     const front = this.#front
-    const queue = this.#queue
+    const rest = this.#rest
     const {countMax} = this.#attempts
-    if (front.length > countMax) queue.splice(this.#queueAt, 0, ...front.splice(countMax))
+    if (front.length > countMax) rest.splice(this.#restAt, 0, ...front.splice(countMax))
     let bytes = 0
     for (const call of front) bytes += sizeOf(call)
-    while (this.#queueAt < queue.length && front.length < countMax && bytes < BATCH_BYTES_MAX) {
-      const call = queue[this.#queueAt]!
+    while (this.#restAt < rest.length && front.length < countMax && bytes < BATCH_BYTES_MAX) {
+      const call = rest[this.#restAt]!
       const isMaterial = isBatchMaterial(call.command)
       if (!isMaterial && front.length > 0) break
-      this.#queueAt++
+      this.#restAt++
       if (call.isOver) continue
       front.push(call)
       if (!isMaterial) break
       bytes += sizeOf(call)
     }
-    if (this.#queueAt * 2 < queue.length) return
-    this.#queue = queue.slice(this.#queueAt)
-    this.#queueAt = 0
+    if (this.#restAt * 2 < rest.length) return
+    this.#rest = rest.slice(this.#restAt)
+    this.#restAt = 0
   }
 
   onReply(reply: Reply, connection: Connection): void {
@@ -187,7 +187,7 @@ export class Lane implements ReplySink, Waiter {
     const setback = this.#setback
     const {hasProgressed} = this.#attempts
     if (setback === undefined) {
-      return this.#queueAt === this.#queue.length ? this.#owner.remove(this) : this.#owner.advanceSoon(this)
+      return this.#restAt === this.#rest.length ? this.#owner.remove(this) : this.#owner.advanceSoon(this)
     }
     if (!this.#attempts.isInDoubt) this.#endBatch()
     if (!hasProgressed && !(setback.isResolved && this.#failures < CLIENT_REDIRECTS_MAX))
@@ -252,13 +252,13 @@ export class Lane implements ReplySink, Waiter {
   }
 
   /**
-   * Returns the calls that have not ended. Also drops the others from the queue, where they would pile up during an
+   * Returns the calls that have not ended. Also drops the others from the rest, where they would pile up during an
    * outage.
    */
   #calls(): Call[] {
-    this.#queue = this.#queue.slice(this.#queueAt).filter(isAwaited)
-    this.#queueAt = 0
-    return this.#front.filter(isAwaited).concat(this.#queue)
+    this.#rest = this.#rest.slice(this.#restAt).filter(isAwaited)
+    this.#restAt = 0
+    return this.#front.filter(isAwaited).concat(this.#rest)
   }
 }
 
