@@ -2,6 +2,7 @@
  * The retry sessions of one sender (batch-header.ts). A connection borrows a session for one batch, so the masters know
  * only as many sessions as there were batches in flight at once, however many connections come and go.
  */
+import {assert} from '../base/assert.ts'
 import {SESSION_ID_BYTES, markOutside} from '../record/receipt.ts'
 
 const NUMBER_BYTES = 4
@@ -40,6 +41,7 @@ export class RetrySessions {
 
   /** Call this once for each bucket of the batch. The last call frees the session. */
   giveBack(session: BorrowedSession): void {
+    assert(session.buckets > 0, 'a retry session has one batch at a time')
     if (--session.buckets === 0 && session.batch < BATCH_MAX) this.#free.push(session)
   }
 

@@ -2,6 +2,7 @@
  * One session's bytes in a tunnel, both ways. Either end may close it. On the master it takes the place of a client's
  * socket.
  */
+import {assert} from '../base/assert.ts'
 import {Outbox} from '../resp/outbox.ts'
 import type {TurnLoop} from './event-loop.ts'
 
@@ -28,8 +29,7 @@ export interface StreamReader {
   drained?(): void
   /** Called at each heartbeat while the other end is busy, once a silent node would have been declared down. */
   overdue?(): void
-  /** `isByPeer` is true if the other end closed the stream explicitly. */
-  closed(isByPeer: boolean): void
+  closed(): void
 }
 
 export class Stream {
@@ -79,7 +79,8 @@ export class Stream {
     if (this.#sending.length === 0) this.#sending = this.#outbox.take().reverse()
     const piece = this.#sending.pop()!
     const length = Math.min(bytes, piece.length)
-    this.tunnel.write(this.id, piece, 0, length)
+    const isWritten = this.tunnel.write(this.id, piece, 0, length)
+    assert(isWritten, 'a stream gets a turn only if the tunnel has room')
     if (length < piece.length) this.#sending.push(piece.subarray(length))
     this.unreadBytes -= length
     if (this.unreadBytes > 0) this.tunnel.askForTurn(this)
@@ -118,13 +119,13 @@ export class Stream {
   destroy(): void {
     if (this.isDestroyed) return
     this.closed()
-    this.tunnel.loop.afterInput(() => this.reader.closed(false))
+    this.tunnel.loop.afterInput(() => this.reader.closed())
   }
 
   /** Called when the other end has closed the stream, or the tunnel is lost. */
-  lose(isByPeer: boolean): void {
+  lose(): void {
     this.closed()
-    this.reader.closed(isByPeer)
+    this.reader.closed()
   }
 
   closed(): void {

@@ -7,6 +7,7 @@
  * Only the end that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and
  * waiting streams take turns, so that a large reply does not delay the others. Hot path: `npm run bench -- standalone`.
  */
+import {assert} from '../base/assert.ts'
 import {SHARED_READ_BYTES, BUSY_MS_MAX, FAILURE_TIMEOUT_MS} from '../constants.ts'
 import {Stream, type Signal} from './stream.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
@@ -104,6 +105,7 @@ export class Tunnel {
   }
 
   #add(id: number): Stream {
+    assert(!this.#streams.has(id), 'each stream has its own id')
     const stream = new Stream(this, id)
     this.#streams.set(id, stream)
     return stream
@@ -184,7 +186,7 @@ export class Tunnel {
 
   #control(id: number, type: number, payload: Buffer): void {
     if (type === OPEN && this.#accept && !this.#streams.has(id)) this.#accept(this.#add(id), payload.toString())
-    else if (type === CLOSE) this.#streams.get(id)?.lose(true)
+    else if (type === CLOSE) this.#streams.get(id)?.lose()
     else if (type === RECALL) this.#streams.get(id)?.reader.recalled?.()
     else if (type === SIGNALS.pause || type === SIGNALS.resume) this.#streams.get(id)?.setHeld(type === SIGNALS.pause)
     else if (type === SIGNALS.end) this.#streams.get(id)?.reader.ended?.()
@@ -221,7 +223,7 @@ export class Tunnel {
     if (!this.isOpen) return
     this.isOpen = false
     this.#line.destroy()
-    for (const stream of this.#streams.values()) stream.lose(false)
+    for (const stream of this.#streams.values()) stream.lose()
   }
 
   /** Returns credit for the consumed bytes. This also serves as the heartbeat. */

@@ -10,6 +10,7 @@
  * A batch that may have run is *in doubt*. It is sent again under its number, with its tag and its stamp. Requests that
  * are known not to have run begin a new batch. protocol/lost-masters.ts says when a request is not run again.
  */
+import {assert} from '../../base/assert.ts'
 import {RECEIPT_MS} from '../../constants.ts'
 import {BatchHeader} from '../../protocol/batch-header.ts'
 import {parseHandBack, runRequest, type HandBack} from '../../protocol/kvbatch.ts'
@@ -100,6 +101,7 @@ export class SentBatch {
    * for another bucket that was begun in this turn and is not sent yet; the two share a session.
    */
   begin({count, writeCount, stamp, tag, isBlocking = false}: BatchContent, nowMs: number, beside?: SentBatch): void {
+    assert(this.doubtCount === 0, 'a batch that may have run keeps its number')
     this.#release()
     const shared = beside === undefined ? null : beside.#session
     if (shared !== null) shared.buckets++
@@ -122,7 +124,8 @@ export class SentBatch {
 
   /** The fields of that header, which the next call overwrites too. */
   nextAttempt(nowMs: number, flags?: AttemptFlags): BatchHeader {
-    const session = this.#session!
+    const session = this.#session
+    assert(session !== null, 'an attempt belongs to a batch')
     HEADER.session = session.id
     HEADER.batch = session.batch
     HEADER.attempt = this.#attempt = this.#attempt === 0 ? 1 : ++session.attempt

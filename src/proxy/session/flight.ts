@@ -12,6 +12,7 @@
  *
  * Hot path: `npm run bench -- proxy`.
  */
+import {assert} from '../../base/assert.ts'
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
 import {ERR_SWAPPED} from '../../protocol/spread-rules.ts'
@@ -189,6 +190,7 @@ export class Flight {
   }
 
   #begin(route: Route, takesBatches: boolean): void {
+    assert(this.#riskyCount === 0, 'a request that may have run without a receipt is not sent again')
     const head = this.#queue.head!
     const {kind} = head
     this.beganAtMs = this.#host.clock.nowMs

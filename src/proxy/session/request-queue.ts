@@ -5,6 +5,7 @@
  * Hot path: `npm run bench -- proxy`. Requests are copied into one buffer, which is used again whenever the queue is
  * empty.
  */
+import {assert} from '../../base/assert.ts'
 import {copyBytes} from '../../base/bytes.ts'
 import {BATCH_REQUESTS_MAX} from '../../client/routing/sent-batch.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
@@ -16,6 +17,7 @@ export type Mode = 'on' | 'off' | 'skip'
 
 const CHUNK_BYTES_MIN = 512
 const CHUNK_BYTES_MAX = 64 * 1024
+const KEEPS_ORDER = 'requests in flight keep their places, because replies come in their order'
 const NO_BYTES = Buffer.alloc(0)
 const NO_VIEW = new DataView(NO_BYTES.buffer, 0, 0)
 
@@ -114,6 +116,7 @@ export class RequestQueue {
 
   /** Adds a request before all others. Nothing may be in flight. */
   addFirst(request: QueuedRequest): void {
+    assert(this.sentCount === 0, KEEPS_ORDER)
     request.next = this.head
     this.head = this.unsent = request
     this.tail ??= request
@@ -144,7 +147,8 @@ export class RequestQueue {
   }
 
   shift(): QueuedRequest {
-    const request = this.head!
+    const request = this.head
+    assert(request !== null, 'each reply has a request')
     this.head = request.next
     request.next = null
     if (this.head === null) this.tail = null
@@ -163,6 +167,7 @@ export class RequestQueue {
    * sent again. Nothing may be in flight.
    */
   answerEarly(before: QueuedRequest, reply: Buffer): void {
+    assert(this.sentCount === 0, KEEPS_ORDER)
     const request = before.next!
     request.ownReply = reply
     ;(before.followers ??= []).push(request, ...(request.followers ?? []))
@@ -179,6 +184,7 @@ export class RequestQueue {
 
   /** Drops all requests but the first. At most that one may be in flight. */
   keepOnlyHead(): void {
+    assert(this.sentCount <= 1, KEEPS_ORDER)
     const head = this.head!
     head.next = null
     this.tail = head
@@ -196,6 +202,7 @@ export class RequestQueue {
    * Reuses the buffer from its start. The queue must be empty, and none of its earlier requests may still be needed.
    */
   recycle(): void {
+    assert(this.head === null, 'an unanswered request keeps its bytes')
     this.#used = 0
   }
 

@@ -5,6 +5,7 @@
  *
  * Hot path: `npm run bench -- standalone`.
  */
+import {assert} from '../../../base/assert.ts'
 import {PRESUMED_BLOCKED_MS} from '../../../constants.ts'
 import {isSurelyPermitted} from '../../execution/admission/guard.ts'
 import {IS_BLOCKING, USES_DATABASE, mayWrite, type Command} from '../../execution/command/command.ts'
@@ -40,6 +41,8 @@ import type {PassedAttempts} from '../sender/passed-attempts.ts'
 import type {SwitchPause} from './switch-pause.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Request} from '../../../resp/request.ts'
+
+const ONE_ROUTE = "a session's unanswered requests all take one route"
 
 export interface ForwarderDispatch extends PutBackDispatch, LaneDispatch, OrderDispatch {
   readonly switchPause: SwitchPause
@@ -161,6 +164,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   #begin(request: Request, isExcepted: boolean): number {
+    assert(!this.isWaiting, ONE_ROUTE)
     const {session} = this
     const sender = this.#sender
     const {lastCommand} = this.#engine
@@ -289,6 +293,7 @@ export class Forwarder implements Router, Addressee {
   /** Forwards a request that was blocked on this node to the bucket's next master. */
   handBack(blocked: BlockedRequest | null): void {
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
+    assert(!this.isWaiting, ONE_ROUTE)
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
     this.#add(blocked.command, untagged(blocked))
     this.#replies.start()

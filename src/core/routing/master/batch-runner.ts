@@ -20,6 +20,7 @@
  *
  * Hot path: `npm run bench -- standalone`.
  */
+import {assert} from '../../../base/assert.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../../resp/reply-writer.ts'
 import {isOutside, splitReplies, receiptKeyOf} from '../../../record/receipt.ts'
@@ -327,8 +328,10 @@ export class BatchRunner implements RunningBatch {
   }
 
   run(c: RunningCommand, run: () => void): void {
-    if (!this.isWrite) run()
-    else if ((c.command.bits & HAS_OWN_GROUP) === 0) this.#runPlain(c, run)
+    if (!this.isWrite) return run()
+    assert(this.#retrySession !== null, 'a write runs only after its receipt was looked up')
+    assert(this.#position >= this.#recordedEnd, 'a write that has a receipt does not run again')
+    if ((c.command.bits & HAS_OWN_GROUP) === 0) this.#runPlain(c, run)
     else this.#runInOwnGroup(c, run)
   }
 

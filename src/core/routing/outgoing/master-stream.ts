@@ -2,6 +2,7 @@
  * A session's stream to one master, at the entry node. It stays open between requests, since that master may watch and
  * track keys for it.
  */
+import {assert} from '../../../base/assert.ts'
 import {BATCH_HEADER_BYTES, type BatchHeader} from '../../../protocol/batch-header.ts'
 import {
   CONTROL_BATCH,
@@ -95,6 +96,7 @@ export class MasterStream implements StreamReader, ReplySink {
     this.isPaused = false
     if (!this.isCarrying) return null
     const passenger = this.#passengers[this.#next]!
+    assert(count <= this.#counts[this.#next]!, "a sender gets no other sender's replies")
     if ((this.#counts[this.#next]! -= count) > 0 || 2 * ++this.#next < this.#passengers.length) return passenger
     for (const list of [this.#passengers, this.#counts]) {
       list.copyWithin(0, this.#next)

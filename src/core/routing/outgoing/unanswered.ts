@@ -5,6 +5,7 @@
  * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place
  * among the bytes.
  */
+import {assert} from '../../../base/assert.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
@@ -95,6 +96,7 @@ export class Unanswered {
 
   /** Sends the first `count` requests, except for those that are already in flight. */
   sendRest(stream: Pick<Stream, 'send' | 'give'>, count = this.count): void {
+    assert(count >= this.sentCount && count <= this.count, 'a request is in flight only once')
     const {buf} = this.#out
     const end = this.#bounds[this.#first + count]!
     let from = this.#bounds[this.#first + this.sentCount]!
@@ -110,6 +112,7 @@ export class Unanswered {
 
   /** Removes the first `count` requests, which have their replies. */
   drop(count: number): void {
+    assert(count <= this.count, 'each reply has a request')
     const out = this.#out
     const bounds = this.#bounds
     this.#first += count
@@ -129,6 +132,7 @@ export class Unanswered {
 
   /** Decodes all requests. A transaction yields each command from MULTI to EXEC. No request may be in flight. */
   requests(): Request[] {
+    assert(this.sentCount === 0, 'a request in flight takes no other route')
     const pieces: Buffer[] = []
     const send = (bytes: Buffer, from?: number, to?: number): false => {
       pieces.push(bytes.subarray(from, to))

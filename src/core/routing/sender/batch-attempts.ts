@@ -11,6 +11,7 @@
  * A request that has outlived too many masters is not run again (protocol/lost-masters.ts). All connections that are
  * lost in one epoch of the bucket count as one master, and blocked clients keep waiting.
  */
+import {assert} from '../../../base/assert.ts'
 import {RECEIPT_MS} from '../../../constants.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
@@ -125,6 +126,7 @@ export class BatchAttempts implements Attempts {
   }
 
   #beginBatch(): void {
+    assert(this.#session === null && !this.isInDoubt, 'a batch that may have run keeps its number')
     const {engine} = this.#dispatch
     const {unanswered, database, streams} = this.#outgoing
     const {tag, isSpread} = engine.databases.of(database)
@@ -181,6 +183,7 @@ export class BatchAttempts implements Attempts {
 
   /** Takes over requests that were in flight on a lost lane. The next attempt continues that lane's batch. */
   lostOnLane({session, stamp, sentAt, first, epoch, tunnel}: LaneAttempt): void {
+    assert(this.#session === null, "a lane's batch replaces no other")
     const {unanswered, keyBucket} = this.#outgoing
     this.#sentAt = sentAt
     this.#epoch = epoch

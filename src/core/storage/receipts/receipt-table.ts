@@ -11,6 +11,7 @@
  * are refused. A bucket remembers that it has lost rows, and its snapshots record that. A missing receipt then no
  * longer proves that a request has not run (`mayHaveLost`).
  */
+import {assert} from '../../../base/assert.ts'
 import {latin1} from '../../../base/latin1.ts'
 import {RECEIPT_MS, RECEIPT_REPLIES_BYTES_MAX, RECEIPT_REPLY_MS, RECEIPT_ROWS_BYTES_MAX} from '../../../constants.ts'
 import {
@@ -161,6 +162,7 @@ export class ReceiptTable {
       this.replyBytes -= bytes
       rows.remove(session, row)
     }
+    assert(this.replyBytes >= 0, 'each reply is counted once')
     this.#losses.delete(bucket)
   }
 
@@ -214,6 +216,7 @@ export class ReceiptTable {
   }
 
   #advance(session: RetrySession, batch: number): void {
+    assert(batch > session.batch, 'only a later batch ends the receipts of a session')
     session.batch = batch
     session.attempt = 0
     session.hasLostRows = false
