@@ -108,7 +108,7 @@ describe('layers', {tags: ['ci']}, () => {
     expect(await brokenRules(files)).toContain(rule)
   })
 
-  test('what the design allows is allowed', async () => {
+  test('code that follows the rules is accepted', async () => {
     const files = {
       'src/base/a.ts': NOTHING,
       'src/constants.ts': "import './base/a.ts'",

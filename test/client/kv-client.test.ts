@@ -62,7 +62,7 @@ describe('routing', () => {
     expect(a.requests.filter(([name]) => name === 'CLUSTER')).toHaveLength(asked)
   })
 
-  test('what any node can do is not asked of one that has given all its buckets away: it is about to stop', async () => {
+  test('a command without keys avoids a node that has given all its buckets away', async () => {
     const {a, b} = await pair()
     const kv = await client(a.address)
     await kv.set(FOO, 'x')
@@ -83,7 +83,7 @@ describe('routing', () => {
     expect(error.message).toContain(`127.0.0.1:${dead.port}: nothing listens there`)
   })
 
-  test('what makes no sense is refused before anything is sent', async () => {
+  test('invalid arguments are refused before anything is sent', async () => {
     const {a} = await pair()
     const kv = await client(a.address)
     for (const args of [
@@ -107,7 +107,7 @@ describe('routing', () => {
   })
 })
 
-describe('what is repeated, and what is not', () => {
+describe('retries', () => {
   test.each(['CLUSTERDOWN Hash slot not served', 'LOADING it', 'TRYAGAIN later'])(
     '%s: nothing was done, so it is tried again',
     async (text) => {
@@ -332,7 +332,7 @@ test('of keys in several buckets some were deleted, but a count of them that fai
   expect(await failure(kv.exists([FOO, BAR]))).toMatchObject({code: 'E_REPLY', outcome: 'none', word: 'NOPERM'})
 })
 
-test('what answers, but not as a node does, is an error of the library, too', async () => {
+test('a server that is no node causes an error of the library too', async () => {
   const server = closeLater(await startScriptedServer(([name]) => (name === 'HELLO' ? undefined : '+OK\r\n')))
   expect(await failure(connect(server.address))).toMatchObject({code: 'E_PROTOCOL', outcome: 'none'})
 })

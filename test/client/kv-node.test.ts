@@ -160,7 +160,7 @@ describe('transactions', () => {
     expect([runs, await kv.get('{w}stock')]).toEqual([2, '3'])
   })
 
-  test('who always loses is told so after as many tries as he wanted', async () => {
+  test('a transaction that always conflicts fails after the given number of attempts', async () => {
     let runs = 0
     const lose = kv.transaction(
       ['lost'],
@@ -175,7 +175,7 @@ describe('transactions', () => {
     expect([runs, await kv.get('lost')]).toEqual([3, '3'])
   })
 
-  test('what the body throws is thrown, and nothing is written', async () => {
+  test('an error in the body is thrown again, and nothing is written', async () => {
     const refuse = kv.transaction(['x'], (tx) => {
       tx.set('x', 1)
       throw new Error('no')

@@ -82,7 +82,7 @@ test('after a crash in the same place nobody waits', async () => {
   expect(performance.now() - began).toBeLessThan(1_000)
 })
 
-test('who was paused until its lock was taken may not write any more, and is told', async () => {
+test('a process that was paused until its lock was taken is told, and may not write any more', async () => {
   const folder = makeFolder()
   const lost: FolderLost[] = []
   const lock = await lockFolder(folder, 'lock', {lost: (error) => lost.push(error)})

@@ -27,7 +27,7 @@ test('a file is durable when it returns', async () => {
   expect(() => sync.sync(NO_FILE)).toThrow(expect.objectContaining({code: 'EBADF'}))
 })
 
-test('what takes longer than it waits is said later, and nothing is waited for meanwhile', async () => {
+test('a slow sync reports its end later, and no other sync blocks meanwhile', async () => {
   const {path} = tempDir('quick-sync')
   const file = await open(join(path, 'file'), 'a')
   const sync = await ready(0)

@@ -121,7 +121,7 @@ class Hammer {
 }
 
 describe('client-side caching', () => {
-  test('what is kept is what is there, while buckets move and a node is killed', async () => {
+  test('the cache has no stale value while buckets move and a node is killed', async () => {
     nodes = await ProcessCluster.start(3, {replicas: 1})
     await nodes.settled(2)
     const hammer = new Hammer()

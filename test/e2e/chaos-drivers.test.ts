@@ -256,7 +256,7 @@ test(
   TIMEOUT_MS,
 )
 
-test('what is missing for a driver is said at once', () => {
+test('a driver names its missing program at once', () => {
   expect(() => createDriver('attached', options())).toThrow('no cluster to attach to')
   const attach = {host: '127.0.0.1', port: 1}
   expect(() => createDriver('attached', options({attach}))).toThrow('no way to stop and start')

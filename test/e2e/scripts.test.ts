@@ -18,7 +18,7 @@ const library = (result: number): string =>
   `#!lua name=l\nredis.register_function('f', function() return ${result} end)`
 const bySha = (result: number): string[] => ['EVALSHA', sha1(`return ${result}`), '0']
 
-test('what one node took, all know: at once, when they are new, and after all were killed', async () => {
+test('all nodes know a loaded script: at once, after joining, and after all were killed', async () => {
   const cluster = await ProcessCluster.start(3)
   onTestFinished(() => cluster.stop())
   await cluster.settled(2)

@@ -106,7 +106,7 @@ describe('through another node', () => {
     expect(await client.call('GET', 'b')).toBe('$-1\r\n')
   })
 
-  test('who waits can be unblocked, and takes nothing when gone', async () => {
+  test('a blocked client can be unblocked, and pops nothing after it has closed', async () => {
     const [client, other] = [await connect(), await connect()]
     const id = (await client.call('CLIENT', 'ID')).slice(1, -2)
     send(client, 'BLPOP q 0', 'RPUSH q x', 'BLPOP q 0', 'BLPOP q 0')

@@ -34,7 +34,7 @@ test('loglevel takes effect at once, in the words of Redis', () => {
   expect(make('debug').settings.get('loglevel')!.get()).toBe('debug')
 })
 
-test('those of TLS, users and the Unix socket say what the node was started with', () => {
+test('the settings of TLS, users and the Unix socket say what the node was started with', () => {
   const {settings} = make()
   for (const name of ['aclfile', 'tls-ca-cert-file', 'tls-cert-file', 'tls-key-file', 'unixsocket'])
     expect([settings.get(name)!.get(), settings.get(name)!.set('x')]).toEqual([
@@ -44,7 +44,7 @@ test('those of TLS, users and the Unix socket say what the node was started with
   expect([settings.get('tls-port')!.get(), settings.get('tls-auth-clients')!.get()]).toEqual(['0', 'no'])
 })
 
-test('what is given at the start may be set to what it is, and names its flag otherwise', () => {
+test('a start-only setting accepts its own value, and names its flag for any other', () => {
   const {settings} = make()
   expect([settings.get('dir')!.get(), settings.get('dbfilename')!.get(), settings.get('port')!.get()]).toEqual([
     '/data/kv',

@@ -187,7 +187,7 @@ describe('messages', () => {
   })
 })
 
-describe('what the proxy answers itself', () => {
+describe('commands that the proxy answers itself', () => {
   test('CLIENT REPLY never reaches the node', () => {
     const rig = Rig.connected()
     rig.send('CLIENT REPLY SKIP', 'GET a', 'GET b', 'CLIENT REPLY OFF', 'GET c', 'CLIENT REPLY ON')

@@ -104,7 +104,7 @@ test('keys and fields are right wherever the window ends, and a value may be lar
   expect(t.run('get', '{0}last')).toBe('v')
 })
 
-describe('what kv cannot hold is skipped and named', () => {
+describe('a value that kv cannot hold is skipped and named', () => {
   const MODULE = [0x81, Buffer.from(moduleId('TSDB-TYPE', 3).toString(16), 'hex')]
   test.each([
     ['module type TSDB-TYPE: "k"', [7, text('k'), MODULE, 2, 7, 5, text('{}'), 4, Buffer.alloc(8), 0]],

@@ -220,7 +220,7 @@ test('unknown and unfinished lines say what to type', async () => {
   ])
 })
 
-test('whoever reads slowly or not to the end is served all the same', async () => {
+test('output reaches a slow reader, and a reader that stops early causes no error', async () => {
   const big = join(tempDir('repl').path, 'script')
   writeFileSync(big, `set l:a ${'x'.repeat(200_000)}\n${'get l:a\n'.repeat(50)}`)
   const slow = await shell(`./bin/kv repl -n ${node} < ${big} | (sleep 1; wc -c)`)

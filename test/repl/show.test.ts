@@ -29,7 +29,7 @@ test('a table fits the screen, also one of 20 columns', () => {
   expect(shown(wide, 20).join('').match(/[fv]/g)).toHaveLength(200)
 })
 
-test('what would move the cursor is quoted', () => {
+test('a byte that would move the cursor is quoted', () => {
   const [, line] = shown(map({a: '\x1b[2Jboo\n'}))
   expect(line).toBe(String.raw`a      "\x1b[2Jboo\n"`)
 })

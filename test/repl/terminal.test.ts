@@ -105,7 +105,7 @@ test('a command that waits for a key ends with Ctrl-C, and the next one is answe
   await screen.until(/\(integer\) 1/)
 })
 
-test('so does one that waits at a named node, or for a stream', async () => {
+test('Ctrl-C also ends a command that waits at a named node, or for a stream', async () => {
   const {screen, prompt} = await open()
   for (const line of ['on all blpop later 0', 'xread block 0 streams events $']) {
     screen.type(line)

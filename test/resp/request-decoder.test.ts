@@ -220,7 +220,7 @@ describe('memory and time', () => {
     return added
   }
 
-  it('what is announced and does not come costs nothing', () => {
+  it('a length that is announced and never sent takes no memory', () => {
     const text = bytes(`*2\r\n$3\r\nSET\r\n$${BULK_BYTES_MAX}\r\nabc`)
     const added = addedBytes(() =>
       Array.from({length: 200}, () => {
@@ -232,7 +232,7 @@ describe('memory and time', () => {
     expect(added).toBeLessThan(200 * 4096)
   })
 
-  it('what is held is at most twice what came', () => {
+  it('the decoder holds at most twice the bytes that it has received', () => {
     const decoder = new RequestDecoder()
     const head = bytes(`*2\r\n$3\r\nSET\r\n$${BULK_BYTES_MAX}\r\n`)
     const piece = Buffer.alloc(64 * 1024, 'v')

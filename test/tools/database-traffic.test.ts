@@ -55,7 +55,7 @@ test.each<[string[], string[]]>([
   [['c SSUBSCRIBE a b', 'c MULTI', 'c SET a 1', 'c SPUBLISH b m', 'c EXEC'], []],
 ])('%j', (lines, wanted) => expect(findingsOf(...lines)).toEqual(wanted))
 
-test('it reads escaped bytes, and skips other databases', () => {
+test('the traffic check reads escaped bytes, and skips other databases', () => {
   const traffic = new Traffic(2, 16)
   traffic.take('1.1 [2 [::1]:5] "RENAME" "a\\"\\xff" "b\\n"')
   traffic.take('1.1 [0 [::1]:5] "RENAME" "a" "b"')

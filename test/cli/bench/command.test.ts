@@ -71,7 +71,7 @@ test('reads of what was not loaded are counted as misses', async () => {
   expect(JSON.parse(stdout)).toMatchObject({requests: 100, misses: 100})
 })
 
-test('it overwrites no key and leaves none, also after Ctrl-C', async () => {
+test('kv bench overwrites no key and leaves none, also after Ctrl-C', async () => {
   const own = await liveNode({standalonePort: 0})
   const address = `127.0.0.1:${own.address.port}`
   const send = (...args: string[]): Promise<string> => callOnce(own.standalone!.port, ...args)
@@ -90,7 +90,7 @@ test('it overwrites no key and leaves none, also after Ctrl-C', async () => {
   expect(await send('GET', 'kv-bench:s:0000000001')).toBe('$4\r\nmine\r\n')
 })
 
-test('it leaves no key on a cluster', async () => {
+test('kv bench leaves no key on a cluster', async () => {
   const cluster = new DatabaseNodes()
   onTestFinished(() => cluster.stop())
   await cluster.start(2)
@@ -100,7 +100,7 @@ test('it leaves no key on a cluster', async () => {
   for (const {address: one} of cluster.nodes) expect(await callOnce(one.port, 'DBSIZE')).toBe(':0\r\n')
 })
 
-test("it refuses a run that would evict the application's keys", async () => {
+test("kv bench refuses a run that would evict the application's keys", async () => {
   const cache = await liveNode({maxMemoryBytes: 8_000_000, maxMemoryPolicy: 'allkeys-lru'})
   await callOnce(cache.address.port, 'SET', 'session', 'ada')
   const {exit, stderr} = await kv(['bench', '-n', `127.0.0.1:${cache.address.port}`])

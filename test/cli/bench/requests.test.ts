@@ -42,7 +42,7 @@ describe('mixes', () => {
     expect(loadsFor(parseMix('leaderboard'))).toEqual(['zincrby'])
   })
 
-  test('what is read is written first', () => {
+  test('a key is written before it is read', () => {
     expect(loadsFor(parseMix('get,hget,set,incr'))).toEqual(['set', 'hset'])
     expect(loadsFor(parseMix('set,hset,incr'))).toEqual([])
   })

@@ -35,7 +35,7 @@ const asked = {address: {host: '127.0.0.1', port: 7379}, nodeFlag: ''}
 const problems = async (): Promise<Problem[]> => problemsOf(await link.state(), asked)
 const never = new AbortController().signal
 
-describe('what is wrong', () => {
+describe('the problems of a cluster', () => {
   test('a node of two copies that is alone is at risk, and the command starts another', async () => {
     expect(await problems()).toMatchObject([
       {kind: 'too-few-nodes', severity: 'risk', command: 'kv node start --port 0 --join 127.0.0.1:7379'},
@@ -76,7 +76,7 @@ describe('what is wrong', () => {
     expect((await problems())[0]).toMatchObject({kind: 'lost', buckets: '5-9', command: 'kv buckets accept-loss 5-9'})
   })
 
-  test('what is lost is in the data log, if there is one', async () => {
+  test('the advice for lost buckets names the data log, if there is one', async () => {
     fake.stage.join(1)
     fake.stage.apply({type: 'joined', member: {...memberInfo(2), isVoterOnly: true, log: 'async'}})
     loseCopies(fake, '5-9')

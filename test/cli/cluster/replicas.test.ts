@@ -23,7 +23,7 @@ async function replicaCounts(): Promise<number[]> {
 beforeAll(() => cluster.start(3, {spread: 0}))
 afterAll(() => cluster.stop())
 
-test('it adds replicas, says what does not fit, and drops replicas only when that is wanted and safe', async () => {
+test('kv cluster replicas adds replicas, says what does not fit, and drops replicas only when that is wanted and safe', async () => {
   await fill(await connectTo(cluster.nodes[0]!.standalone!.port), 2_000)
   expect(await run()).toMatchObject({exit: 0, stdout: 'Each bucket has 1 replica.\n'})
   expect(JSON.parse((await run('2', '--json')).stdout)).toEqual({replicas: 2, before: 1, complete: true})

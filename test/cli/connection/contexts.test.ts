@@ -74,7 +74,7 @@ test('list, use, remove; the file is the user own, and whole', async () => {
   expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({version: 1, current: null, contexts: {a: {}}})
 }, 60_000)
 
-test('what is wrong is said, with what to type', async () => {
+test('an error names the mistake and the next command', async () => {
   const {run, file} = home()
   const missing = await run(['node', 'list', '--context', 'prod'])
   expect(missing).toMatchObject({exit: 4, stdout: ''})

@@ -35,7 +35,7 @@ async function get(url: string, options: RequestOptions = {}): Promise<IncomingM
   return response.on('error', () => undefined)
 }
 
-test('it serves the page and all that the page names, only under its own name and only for reading', async () => {
+test('the dashboard serves the page and all that the page names, only under its own name and only for reading', async () => {
   const node = await liveNode()
   const url = await dashboardOf(node.address.port)
   const page = await get(url)
@@ -67,7 +67,7 @@ test('nothing is served without the token, and no answer hands it to others', as
   expect((await get(url.href.slice(0, -1))).resume().headers.location).toBe(url.pathname)
 })
 
-test('its frames describe the cluster, and say so when no node answers', async () => {
+test('the frames describe the cluster, and say so when no node answers', async () => {
   const node = await liveNode({standalonePort: 0, dataDir: tempDir('dashboard').path})
   const client = await connectTo(node.standalone!.port)
   await client.call('FT.CREATE', 'a,b', 'SCHEMA', 't', 'TEXT')

@@ -9,7 +9,7 @@ import {REPO_ROOT} from '../../support/kv.ts'
 import {tempDir} from '../../support/temp.ts'
 import {hasEscapes, kv, kvOnTerminal, shell} from '../kv-command.ts'
 
-describe('what is not there', () => {
+describe('unknown commands and missing arguments', () => {
   test('an unknown command exits 127 and names the nearest', async () => {
     const {exit, stdout, stderr} = await kv(['node', 'strat'])
     expect({exit, stdout}).toEqual({exit: 127, stdout: ''})

@@ -40,7 +40,7 @@ describe('words', () => {
     for (const text of ['', '   ', '# set a 1', '  #']) expect(parseLine(text)).toEqual({kind: 'nothing'})
   })
 
-  test('what ends within quotes or with a backslash goes on', () => {
+  test('a line that ends within quotes or with a backslash continues', () => {
     for (const text of ['set a "b', "set a 'b", 'set a \\', 'set a "\\'])
       expect(parseLine(text).kind).toBe('unfinished')
   })

@@ -209,7 +209,7 @@ describe('lines', () => {
   })
 })
 
-describe('what is chosen', () => {
+describe('filters', () => {
   test.each([
     [
       'a key',

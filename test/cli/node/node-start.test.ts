@@ -103,7 +103,7 @@ describe('life', () => {
   })
 })
 
-describe('what a person sees', () => {
+describe('the output for a person', () => {
   test('a banner on a terminal: where, what is kept, what to type next', async () => {
     const port = await freePort()
     const started = kvOnTerminal(['node', 'start', '--port', String(port), '--max-memory', '512mb', '--memory-only'])
@@ -135,7 +135,7 @@ describe('what a person sees', () => {
   })
 })
 
-describe('what cannot start', () => {
+describe('a start that fails', () => {
   test('a port in use', async () => {
     const other = createServer().listen(0, '127.0.0.1')
     await once(other, 'listening')

@@ -89,7 +89,7 @@ describe('rates', () => {
 describe('events', () => {
   const said = words({})
 
-  test('who joined, failed, came back and left, and where masters went', () => {
+  test('the events name the nodes that joined, failed, returned and left, and the new masters', () => {
     const one = snapshot(1, state([member(1), member(2)]), {1: said, 2: said})
     const joined = snapshot(2, state([member(1, {masters: 4_000}), member(2), member(3)]), {1: said, 2: said, 3: said})
     expect(texts(play(one, joined))).toEqual(['10.0.0.1:7379 is master of 1,000 fewer buckets', '10.0.0.3:7379 joined'])

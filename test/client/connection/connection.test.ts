@@ -77,7 +77,7 @@ describe('handshake', () => {
   })
 })
 
-describe('what cannot be connected to', () => {
+describe('a connection that fails', () => {
   test('nothing listens', async () => {
     const address = {host: '127.0.0.1', port: await freePort()}
     const error = await failure(Connection.connect(address))

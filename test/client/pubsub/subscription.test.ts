@@ -108,7 +108,7 @@ describe.each([
     expect(events.at(-1)).toMatchObject({message: '24'})
   })
 
-  test('what makes no sense is refused', async () => {
+  test('invalid arguments are refused', async () => {
     const kv = await connected()
     expect(await failure(kv.subscribe([]))).toMatchObject({code: 'E_USAGE'})
     expect(await failure(kv.subscribe('a*', {patterns: true, sharded: true}))).toMatchObject({code: 'E_USAGE'})
@@ -167,7 +167,7 @@ describe('losses', () => {
     expect(subscriptions).toBe(2)
   })
 
-  test('what a listener throws does not break the connection it came on', async () => {
+  test('an error in a listener does not break the connection', async () => {
     let socketOf: Socket | undefined
     const message = (text: string): string => `>3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n${text}\r\n`
     const server = closeLater(

@@ -33,7 +33,7 @@ function untilItWaits(server: ScriptedServer, count = 1): Promise<void> {
   return expect.poll(() => waitsAt(server).length, {timeout: 30_000}).toBe(count)
 }
 
-describe('what the node says while the call waits', () => {
+describe('replies of the node to a waiting call', () => {
   test('MOVED: nothing was taken; it waits there, for what is left of its time', async () => {
     const both = await waitingPair((_, socket) => {
       setTimeout(() => socket.write(`-MOVED ${bucketOf(BAR)} ${formatAddress(both.b.address)}\r\n`), 300)
@@ -140,7 +140,7 @@ test('if no node can be asked it is the time of the call that ends it, not that 
   expect(error.message).toContain('CLUSTERDOWN')
 })
 
-test('who gives up later is told that an earlier try may have taken something', async () => {
+test('a caller that gives up is told that an earlier attempt may have popped an element', async () => {
   let tries = 0
   const {a} = await waitingPair((_, socket) => (++tries === 1 ? void socket.destroy() : '-CLUSTERDOWN no\r\n'))
   const kv = await client(a.address)
@@ -149,7 +149,7 @@ test('who gives up later is told that an earlier try may have taken something', 
   expect(tries).toBeGreaterThan(1)
 })
 
-test('who gives up is told when the node never says what became of it', {tags: ['release']}, async () => {
+test('a caller that gives up is told if the node never reports the outcome', {tags: ['release']}, async () => {
   const {a} = await waitingPair(() => undefined)
   const kv = await client(a.address)
   const call = failure(kv.list(BAR).shift({waitMs: 0, signal: AbortSignal.timeout(100)}))

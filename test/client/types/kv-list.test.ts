@@ -65,7 +65,7 @@ test('a value moves to another list, first to last unless told otherwise', async
   expect(await failure(jobs.moveTo('elsewhere'))).toMatchObject({code: 'E_USAGE', outcome: 'none'})
 })
 
-test('what makes no sense is refused, and a value of another type, too', async () => {
+test('invalid arguments and a key of another type are refused', async () => {
   const list = kv.list('text')
   expect(await failure(list.push([]))).toMatchObject({code: 'E_USAGE', outcome: 'none'})
   expect(await failure(list.push(null as never))).toMatchObject({code: 'E_USAGE', outcome: 'none'})

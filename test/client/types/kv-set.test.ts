@@ -179,7 +179,7 @@ describe('sorted sets', () => {
     expect([seen.size, seen.get('m7')]).toEqual([3_000, 3.5])
   })
 
-  test('what makes no sense is refused, and a value of another type, too', async () => {
+  test('invalid arguments and a key of another type are refused', async () => {
     const scores = kv.sortedSet('text')
     const wrong = [
       scores.set({}),

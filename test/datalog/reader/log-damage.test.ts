@@ -159,7 +159,7 @@ test(
   },
 )
 
-test('what verify says of a lost record: where, of which bucket, and which', async () => {
+test('verify names the place, bucket and number of a lost record', async () => {
   const bucket = 7
   const small = new LogMaker(new Prng(14), [bucket])
   const entries = [

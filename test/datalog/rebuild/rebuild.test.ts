@@ -233,7 +233,7 @@ describe('the content of a log', () => {
     await rebuilt.close()
   })
 
-  test('what is appended while it is read does not count, nor what comes after `end`', async () => {
+  test('a rebuild ignores entries that are appended meanwhile, or that come after `end`', async () => {
     const log = wholeLog()
     log.append(LOG_RECORDS, setFrames(7, 1, 'a', '1'), START_MS)
     let reads = 0

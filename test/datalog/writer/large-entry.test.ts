@@ -12,7 +12,7 @@ const [BUCKET, EPOCH] = [3, 1]
 const VALUE = Buffer.alloc(10_000, 'value')
 const COUNT = Math.ceil(LARGE_BODY_BYTES / VALUE.length)
 
-test('it is not written on the spot, keeps its place, and is read back after a restart', async () => {
+test('a large entry is not written at once, keeps its place, and is read back after a restart', async () => {
   const records = new RecordWriter()
   records.beginGroup()
   for (let seq = 1; seq <= COUNT; seq++) records.write(setOf([BUCKET, EPOCH, seq, T0], Buffer.from(`${seq}`), VALUE))

@@ -187,7 +187,7 @@ test('killed at any call, and the power fails when the next writer has said wher
   }
 })
 
-test('what a failed sync left in the memory of the system alone is written again before it counts', async () => {
+test('after a failed sync, the unsynced bytes are written again before they count', async () => {
   const disk = new MemoryDisk()
   let hasFailed = false
   const writer = await openWriter(disk.fs, {segmentBytes: SEGMENT_BYTES, onFailed: () => (hasFailed = true)})

@@ -137,7 +137,7 @@ test('a copy that is brought up to date has a segment as it was when it was open
   expect(plain(await readAll(copy.fs))).toEqual(plain(ENTRIES))
 })
 
-test('who reads while a segment is compressed reads on', async () => {
+test('a reader continues while its segment is compressed', async () => {
   const disk = await sealedLog()
   const {openLogReader} = await import('../../../src/datalog/reader/log-reader.ts')
   const reader = await openLogReader(DIR, {fs: disk.fs})
@@ -153,7 +153,7 @@ test('who reads while a segment is compressed reads on', async () => {
   expect(plain(seen)).toEqual(plain(ENTRIES))
 })
 
-test('who reads while old segments are removed is told, and may read again', async () => {
+test('a reader whose segments are removed gets an error, and can start again', async () => {
   const disk = await sealedLog()
   const {openLogReader} = await import('../../../src/datalog/reader/log-reader.ts')
   const reader = await openLogReader(DIR, {fs: disk.fs})

@@ -35,9 +35,13 @@ async function restartsAll(...flags: string[]): Promise<void> {
   expect(await run('cluster', 'check')).toMatchObject({exit: 0})
 }
 
-test('it halts at a node that stays away, continues, and fails no request', {tags: ['release'], timeout: 400_000}, () =>
-  restartsAll(),
+test(
+  'a rolling restart halts at a node that stays away, continues, and fails no request',
+  {tags: ['release'], timeout: 400_000},
+  () => restartsAll(),
 )
-test('it does the same where each node must leave for its restart', {tags: ['release'], timeout: 600_000}, () =>
-  restartsAll('--fsync', 'no'),
+test(
+  'a rolling restart also halts and continues if each node must leave for its restart',
+  {tags: ['release'], timeout: 600_000},
+  () => restartsAll('--fsync', 'no'),
 )

@@ -26,7 +26,7 @@ const RECIPES: readonly Recipe[] = [
   {name: "Django's cache", needs: ['python3-django-redis'], producer: [PYTHON, 'django_cache.py']},
 ]
 
-test('they see no error, and each of their writes is there once', {timeout: 400_000}, async () => {
+test('applications see no error, and each of their writes is there once', {timeout: 400_000}, async () => {
   needsPrograms(...RECIPES.flatMap(({needs}) => needs))
   const trial = await Trial.start({spread: 0})
   const {cluster} = trial

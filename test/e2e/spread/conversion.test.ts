@@ -61,7 +61,7 @@ test('clients of a small database see only a pause, also behind the proxy', {...
   expect((await trial.run('database', 'spread', 1)).stderr).toContain('a cluster can have only one')
 })
 
-test('what cannot be spread is refused, and nothing changes', LONG, async () => {
+test('a database that cannot be spread is refused, and nothing changes', LONG, async () => {
   const trial = await Trial.start()
   const refusal = async (...words: string[]): Promise<string> => {
     const {exit, stderr} = await trial.run('database', 'spread', ...words)

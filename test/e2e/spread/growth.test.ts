@@ -30,31 +30,35 @@ async function scanUntil(trial: Trial, isOver: () => boolean): Promise<void> {
   } while (!isOver())
 }
 
-test('it grows to five nodes, loses one and shrinks again: no error, and a SCAN misses no key', LONG, async () => {
-  const trial = await Trial.start(NODE)
-  const {cluster} = trial
-  expect(KEYS * VALUE_BYTES).toBeGreaterThan(NODE.maxMemoryBytes)
-  await trial.fill(KEYS, VALUE_BYTES)
-  const counting = new Counting(trial.port)
-  await waitFor('the client counts', () => counting.rounds > 0)
-  let isOver = false
-  const scanning = scanUntil(trial, () => isOver)
-  scanning.catch(() => undefined)
-  const [fourth, fifth] = [await cluster.add(NODE), await cluster.add(NODE)]
-  await cluster.settled(2, 120_000)
-  await fourth.kill()
-  await waitFor('it is down', async () =>
-    (await cluster.linked((link) => link.state())).members.some(({isDown}) => isDown),
-  )
-  await trial.succeed('node', 'remove', `127.0.0.1:${fourth.port}`, '--yes')
-  await cluster.settled(2, 120_000)
-  expect(await fifth.stop()).toBe(0)
-  await cluster.settled(2, 120_000)
-  isOver = true
-  await scanning
-  await counting.stop()
-  await trial.expectFilled(KEYS)
-})
+test(
+  'the cluster grows to five nodes, loses one and shrinks again: no error, and a SCAN misses no key',
+  LONG,
+  async () => {
+    const trial = await Trial.start(NODE)
+    const {cluster} = trial
+    expect(KEYS * VALUE_BYTES).toBeGreaterThan(NODE.maxMemoryBytes)
+    await trial.fill(KEYS, VALUE_BYTES)
+    const counting = new Counting(trial.port)
+    await waitFor('the client counts', () => counting.rounds > 0)
+    let isOver = false
+    const scanning = scanUntil(trial, () => isOver)
+    scanning.catch(() => undefined)
+    const [fourth, fifth] = [await cluster.add(NODE), await cluster.add(NODE)]
+    await cluster.settled(2, 120_000)
+    await fourth.kill()
+    await waitFor('it is down', async () =>
+      (await cluster.linked((link) => link.state())).members.some(({isDown}) => isDown),
+    )
+    await trial.succeed('node', 'remove', `127.0.0.1:${fourth.port}`, '--yes')
+    await cluster.settled(2, 120_000)
+    expect(await fifth.stop()).toBe(0)
+    await cluster.settled(2, 120_000)
+    isOver = true
+    await scanning
+    await counting.stop()
+    await trial.expectFilled(KEYS)
+  },
+)
 
 test('behind the proxy, each node may die in turn', LONG, async () => {
   const {cluster} = await Trial.start({spread: 0})

@@ -29,7 +29,7 @@ function dial(node: RunningNode): Socket {
   return socket
 }
 
-describe('what it answers', () => {
+describe('the replies of the admin port', () => {
   test('alive and ready, each check a line; the cluster as JSON', async () => {
     const node = await liveNode({adminPort: 0})
     expect(await (await fetch(url(node, '/livez'))).text()).toBe('alive\n')
@@ -75,7 +75,7 @@ describe('whom it cuts off', () => {
   })
 
   test(
-    'who begins a request and does not end it, and who is silent',
+    'a silent client, and one that never ends its request, are disconnected',
     {tags: ['release'], timeout: 30_000},
     async () => {
       const node = await liveNode({adminPort: 0})

@@ -48,7 +48,7 @@ function sayAndRead(port: number, line: string): Promise<string> {
   })
 }
 
-test('who has sent all and closed that side is answered, as with `printf ... | nc`', async () => {
+test('a client that half-closes gets its replies, as with `printf ... | nc`', async () => {
   const keys = await ownKeys()
   expect(keys.length).toBeGreaterThan(5)
   for (const key of keys) {

@@ -94,7 +94,7 @@ test('the last node with data may come back before the voters: when they are the
   await waitFor('the savefile is used', () => !existsSync(options.saveFile))
 }, 120_000)
 
-test('what a cluster has lost does not come back as it was at some SAVE', async () => {
+test('a lost bucket does not come back from an old savefile', async () => {
   const folder = makeFolder()
   // The founder: it is never told to join anybody.
   const place = {dataDir: join(folder, 'data'), saveFile: join(folder, 'kv.save')}

@@ -45,7 +45,7 @@ test('a lone, empty node becomes a member, is known to all, gets copies, and com
   await waitFor('it is let in again', async () => ((await knownNodes(again)) === 2 ? true : undefined))
 })
 
-test('what has keys, is a member, or names itself or nobody is refused in words, and goes on as it was', async () => {
+test('a join is refused, and changes nothing, if the node has keys, is a member, or names itself or nobody', async () => {
   const [first, full, empty] = [await liveNode(), await liveNode(), await liveNode()]
   const client = await connectTo(full)
   await client.call('SET', 'k', 'v')

@@ -32,7 +32,7 @@ function whenTrying(then: () => void): Parameters<typeof liveNode>[1] {
   return {debug: note, info: note, error: note, warn: (_, text) => void (text.includes('still trying') && then())}
 }
 
-test.each(['silent', 'loading'])('it joins through a seed that is %s at first', {tags: ['ci']}, async (kind) => {
+test.each(['silent', 'loading'])('a node joins through a seed that is %s at first', {tags: ['ci']}, async (kind) => {
   const [first, loading] = [await liveNode(), await loadingSeed()]
   let isSlow = true
   const seed = await listen((socket) => {
@@ -45,7 +45,7 @@ test.each(['silent', 'loading'])('it joins through a seed that is %s at first', 
   expect(await (await connectTo(first)).call('CLUSTER', 'NODES')).toContain(joiner.nodeId)
 })
 
-test('it gives up where nothing listens', async () => {
+test('a joining node gives up where nothing listens', async () => {
   expect(await refusalOf({join: [{host: HOST, port: await freePort()}]})).toMatchObject({
     code: 'E_JOIN',
     message: expect.stringContaining('nothing listens there') as string,

@@ -75,7 +75,7 @@ async function tailOf(node: RunningNode): Promise<string[]> {
   return lines
 }
 
-test('it has every change, before and after a restart, and shows them to whoever asks', PATIENCE, async () => {
+test('a data log has every change, before and after a restart, and readers see them', PATIENCE, async () => {
   const first = await liveNode()
   const dir = join(makeFolder(), 'log')
   const joined = {...dataLog(dir), join: [first.address]}
@@ -102,7 +102,7 @@ test('it has every change, before and after a restart, and shows them to whoever
   expect(totals).toMatchObject({records: 4, gaps: 0})
 })
 
-test('it goes on when its whole cluster was stopped, itself first, and started again', PATIENCE, async () => {
+test('a data log goes on when its whole cluster was stopped, itself first, and started again', PATIENCE, async () => {
   const folder = makeFolder()
   const ports = [await freePort(), await freePort()] as const
   const dir = join(folder, 'log')

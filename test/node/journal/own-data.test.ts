@@ -75,7 +75,7 @@ test('three nodes killed in one moment serve everything again, started with the 
   })
 }, 120_000)
 
-test('what another node held, or this one as a member of another cluster, is never taken for its own', async () => {
+test('a node never loads the journal of another node, or its own from another cluster', async () => {
   const folders = [makeFolder(), makeFolder()]
   for (const dataDir of folders) {
     // What is written while a slow disk syncs is not yet in the file.

@@ -61,7 +61,7 @@ test.each(['everysec', 'always'] as const)('%s: old files go, and a crash then l
   expect(await back.call('LLEN', 'list')).toBe(`:${count}\r\n`)
 })
 
-test('it ends while buckets come and go', async () => {
+test('a rewrite ends while buckets come and go', async () => {
   const first = await nodeChild({dataDir: makeFolder(), replicas: 0})
   const client = await connectTo(first.port)
   await fill(client, 20_000)

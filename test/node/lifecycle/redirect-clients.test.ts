@@ -4,7 +4,7 @@ import {callOnce} from '../../support/database-nodes.ts'
 import {waitFor} from '../../support/wait.ts'
 import {connectTo, liveNode} from '../live-node.ts'
 
-test('it answers MOVED while a client is connected, and does not wait for the one that sent SHUTDOWN', async () => {
+test('a stopping node answers MOVED while a client is connected, and does not wait for the one that sent SHUTDOWN', async () => {
   const first = await liveNode()
   const node = await liveNode({join: [first.address], redirectMs: 3_600_000})
   const [client, operator] = [await connectTo(node), await connectTo(node)]

@@ -74,7 +74,7 @@ test('a large packet is sent from where it lies, a small one is copied', async (
   expect(pieces[1]).toBe(large)
 })
 
-test('what was discarded does not leave', async () => {
+test('a discarded packet is not sent', async () => {
   const {sink, outbox} = makeOutbox()
   outbox.push(FRAME.packet, Buffer.from('dropped'))
   outbox.discard()

@@ -12,7 +12,7 @@ function warnings(options: Partial<NodeOptions>): string[] {
   return said
 }
 
-test('what is missing is named with its flag, and only where others can come', () => {
+test('a missing protection is named with its flag, but only if other machines can connect', () => {
   expect(warnings({host: '127.0.0.1'})).toEqual([])
   expect(warnings({host: '0.0.0.0', password: 'pw', tls: {isOnly: true} as TlsSettings})).toEqual([])
   expect(warnings({host: '0.0.0.0'})).toEqual([
@@ -23,7 +23,7 @@ test('what is missing is named with its flag, and only where others can come', (
   expect(warnings({host: '10.0.0.1', password: 'pw'})).toHaveLength(2)
 })
 
-test('who is on the same machine is nobody else', () => {
+test('a loopback address does not count as exposed', () => {
   expect(['127.0.0.1', '127.1.2.3', '::1', 'localhost', '::ffff:127.0.0.1'].filter(isBeyond)).toEqual([])
   expect(['0.0.0.0', '::', '10.0.0.1', 'kv-0.kv'].every(isBeyond)).toBe(true)
 })

@@ -34,7 +34,7 @@ test(
   },
 )
 
-test('it outlives an orderly stop of the whole cluster, whose content the next one begins with', async () => {
+test('the need for a password outlives an orderly stop of the whole cluster, whose content the next one begins with', async () => {
   const options = {dataDir: makeFolder(), saveFile: `${makeFolder()}/kv.save`}
   const node = await liveNode({...options, password})
   const client = await connectTo(node)
@@ -46,21 +46,25 @@ test('it outlives an orderly stop of the whole cluster, whose content the next o
   expect((await liveNode({...options, password})).keysLoaded).toBe(1)
 })
 
-test('one that is alone remembers it, and forgets it when it is told to', {timeout: 90_000}, async () => {
-  const dataDir = makeFolder()
-  const setAndCrash = async (options: object, wanted: string): Promise<void> => {
-    const child = await nodeChild({dataDir, ...options})
-    const client = await connectTo(child.port)
-    await client.call('AUTH', password)
-    expect(await client.call('CONFIG', 'SET', 'requirepass', wanted)).toBe('+OK\r\n')
-    await waitFor('it is agreed on', async () =>
-      (await client.call('CLUSTER', 'STATE')).includes(`"wantsPassword":${wanted !== ''}`),
-    )
-    child.process.kill('SIGKILL')
-    await child.exited
-  }
-  await setAndCrash({}, password)
-  expect(await refusalOf({dataDir})).toMatchObject(refusal)
-  await setAndCrash({password}, '')
-  expect((await liveNode({dataDir})).address.port).toBeGreaterThan(0)
-})
+test(
+  'a single node remembers its need for a password, and forgets it when it is told to',
+  {timeout: 90_000},
+  async () => {
+    const dataDir = makeFolder()
+    const setAndCrash = async (options: object, wanted: string): Promise<void> => {
+      const child = await nodeChild({dataDir, ...options})
+      const client = await connectTo(child.port)
+      await client.call('AUTH', password)
+      expect(await client.call('CONFIG', 'SET', 'requirepass', wanted)).toBe('+OK\r\n')
+      await waitFor('it is agreed on', async () =>
+        (await client.call('CLUSTER', 'STATE')).includes(`"wantsPassword":${wanted !== ''}`),
+      )
+      child.process.kill('SIGKILL')
+      await child.exited
+    }
+    await setAndCrash({}, password)
+    expect(await refusalOf({dataDir})).toMatchObject(refusal)
+    await setAndCrash({password}, '')
+    expect((await liveNode({dataDir})).address.port).toBeGreaterThan(0)
+  },
+)

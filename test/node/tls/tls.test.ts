@@ -1,5 +1,5 @@
 /**
- * TLS on every port of a node: what is on the wire, who is let in, and what is said to whom is not.
+ * TLS on every port of a node: the bytes on the wire, the clients that it accepts, and the errors that the others get.
  *
  * @module-tag release
  */

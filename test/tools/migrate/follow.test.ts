@@ -66,22 +66,25 @@ describe.each(PEERS)('from $name', (peer) => {
   })
 })
 
-test.each(PEERS.filter(({name}) => name === 'REDIS_SERVER'))('what only Redis 8 sends is followed', async (peer) => {
-  const {old, mover} = await pair({}, peer.program)
-  await mover.follow(urlOf(old))
-  await runAll(old, [
-    ...lines('XADD s IDMP p i * a 1', 'XADD s KEEPREF IDMPAUTO p MAXLEN ~ 9 * a 2', `XADD s ${FAR_MS}-1 a 3`),
-    ...lines('XCFGSET s IDMP-DURATION 10', 'XGROUP CREATE s g 0', 'XREADGROUP GROUP g c STREAMS s >'),
-    ...lines(
-      `XNACK s g FATAL IDS 1 ${FAR_MS}-1`,
-      'XTRIM s MAXLEN 2 ACKED',
-      'SET a 1 IFDNE 0123456789abcdef',
-      'SET b 2',
-    ),
-    ...lines('BITOP DIFF c a b', 'BITOP ONE d a b', 'ZADD z 1 m', 'ZUNIONSTORE u 1 z AGGREGATE COUNT'),
-  ])
-  expect(await mover.verify()).toMatchObject({keys: 7, differences: 0, examples: []})
-})
+test.each(PEERS.filter(({name}) => name === 'REDIS_SERVER'))(
+  'commands that only Redis 8 sends are followed',
+  async (peer) => {
+    const {old, mover} = await pair({}, peer.program)
+    await mover.follow(urlOf(old))
+    await runAll(old, [
+      ...lines('XADD s IDMP p i * a 1', 'XADD s KEEPREF IDMPAUTO p MAXLEN ~ 9 * a 2', `XADD s ${FAR_MS}-1 a 3`),
+      ...lines('XCFGSET s IDMP-DURATION 10', 'XGROUP CREATE s g 0', 'XREADGROUP GROUP g c STREAMS s >'),
+      ...lines(
+        `XNACK s g FATAL IDS 1 ${FAR_MS}-1`,
+        'XTRIM s MAXLEN 2 ACKED',
+        'SET a 1 IFDNE 0123456789abcdef',
+        'SET b 2',
+      ),
+      ...lines('BITOP DIFF c a b', 'BITOP ONE d a b', 'ZADD z 1 m', 'ZUNIONSTORE u 1 z AGGREGATE COUNT'),
+    ])
+    expect(await mover.verify()).toMatchObject({keys: 7, differences: 0, examples: []})
+  },
+)
 
 test('a follower that was stopped goes on in the selected database, without a snapshot and with nothing twice', async () => {
   const {old, kv, mover} = await pair()
@@ -167,7 +170,7 @@ test('with TLS and a user: the users come along, and commands are passed on', as
   expect(await app.call('INCR', 'app:n')).toBe(':2\r\n')
 })
 
-test('where PSYNC is forbidden it says that writes must stop, and copies by SCAN', async () => {
+test('if PSYNC is forbidden, the follower says that writes must stop, and copies by SCAN', async () => {
   const {old, kv, mover} = await pair()
   await runAll(old, [...randomData({seed: 3, keys: 30, parts: 50}), ...lines('ACL SETUSER default -psync')])
   const asked: string[] = []

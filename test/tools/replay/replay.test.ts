@@ -111,7 +111,7 @@ describe('into kv', () => {
     expect(lines.some((line) => line.startsWith('k0 = value 0'))).toBe(true)
   })
 
-  test('what has expired is not written, nor is what the choice leaves out', async () => {
+  test('expired keys, and keys that the filter leaves out, are not written', async () => {
     const subject = new TestEngine()
     const recorder = new Recorder(['gone', 'here', 'map', 'other'], subject)
     recorder.follow()
@@ -171,7 +171,7 @@ describe('into Redis', () => {
     expect(report).toMatchObject({verified: {differing: {names: []}}, target: {isCluster: false, masters: 1}})
   })
 
-  test('what a target refuses is named and counted, the rest arrives', async () => {
+  test('changes that a target refuses are named and counted, and the others arrive', async () => {
     const {log} = recorded(20)
     const port = await plainRedis('--proto-max-bulk-len', '1mb', '--maxmemory', '0', '--rename-command', 'DEL', '')
     const report = await replayTo({log, port}, {mode: 'overwrite'})

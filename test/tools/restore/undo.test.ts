@@ -234,7 +234,7 @@ test('a request that is sent twice does not count its own keys as newer', async 
   expect(await undo(event).finally(() => spy.mockRestore())).toMatchObject({keys: 11, kept: 0})
 })
 
-test('what a transaction deletes after its flush stays deleted', async () => {
+test('a key that a transaction deletes after its flush stays deleted', async () => {
   const event = await flushed(() => say('SELECT 1; MULTI; FLUSHDB; DEL a; SET b 2; DEL b; EXEC'))
   expect(await undo(event)).toMatchObject({keys: 9})
   expect(await say('SELECT 1; EXISTS a b')).toBe(':0')

@@ -52,7 +52,7 @@ test('all that it takes is checked, in batches and at the end', async () => {
   expect(client.heapBytes).toBeGreaterThan(1_000_000)
 })
 
-test('it works as it was built, too', async () => {
+test('the built checker works too', async () => {
   const built = pathToFileURL(`${REPO_ROOT}dist/src/verify/chaos/clients/checker-client.js`).href
   const {CheckerClient: Built} = (await import(built)) as {CheckerClient: typeof CheckerClient}
   const client = new Built()

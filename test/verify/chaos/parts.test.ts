@@ -194,7 +194,7 @@ describe('a verdict', () => {
   })
 })
 
-describe('what a person sees', () => {
+describe('the output for a person', () => {
   const status: Status = {
     phase: 'running',
     nowMs: 65_000,

@@ -43,7 +43,7 @@ async function recordOf(body: string, seedTimeoutMs = 60_000): Promise<RunRecord
   return simRecord(totals, plan, {kvVersion: '0', machine: '', startedAt: '', durationMs: 1}, 'again', false)
 }
 
-test('what the code throws while a seed runs is a violation, with what was seen until then', () => {
+test('an exception during a seed is a violation, and keeps the findings so far', () => {
   let isThrown = false
   const trace = (line: string): void => {
     if (isThrown || !line.includes('faults end')) return

@@ -21,7 +21,7 @@ describe('cells', () => {
     ).toBe('')
   })
 
-  test('what vanishes by itself, comes back, or outlives its time', () => {
+  test('a value that vanishes, comes back or outlives its expiry is a violation', () => {
     expect(faultOf('cell', ['write', 'a', 1, 2], ['read', null, 5, 6])).toBe(
       'read of nothing does not fit: only a can have been there',
     )

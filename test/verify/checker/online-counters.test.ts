@@ -56,7 +56,7 @@ describe('counters', () => {
     expect(faultOf('counter', ['increment', 2, 0, 10], ['increment', null, 1, Infinity], ['read', 1, 2, 3])).toBe('')
   })
 
-  test('what is no count', () => {
+  test('a reply that is no count is a violation', () => {
     for (const value of [-1, 1.5, 'x'])
       expect(faultOf('counter', ['read', value, 1, 2])).toContain('which is not a valid count')
     expect(faultOf('counter', ['read', 2 ** 40, 1, 2])).toContain('no more than 0')

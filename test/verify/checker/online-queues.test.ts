@@ -28,7 +28,7 @@ describe('right', () => {
     expect(queue(...pushes, ['take', null, 5, Infinity], ['read', ['v1', 'v2'], 6, 7], ['read', ['v1'], 8, 9])).toBe('')
   })
 
-  test('what a lost answer had moved shows itself in the own list', () => {
+  test('an element that a lost reply had moved appears in the list of its worker', () => {
     expect(queue(['push', 'v1', 1, 2], ['take', null, 3, Infinity], ['read', [], 4, 5], ['keep', 'v1', 6, 7])).toBe('')
     expect(queue(['push', 'v1', 1, 2], ['take', null, 3, Infinity], ['keep', 'v1', 6, 7])).toBe('')
   })

@@ -138,7 +138,7 @@ describe('compare and set', () => {
 })
 
 describe('ledger', () => {
-  test('what was written once stays', () => {
+  test('a value that was written once stays', () => {
     expect(faultOf('ledger', ['write', 'a', 1, 2], ['read', 'a', 3, 4], ['read', 'a', 500, 501])).toBe('')
     expect(faultOf('ledger', ['write', 'a', 1, 2], ['read', 'a', 3, 4], ['read', null, 500, 501])).toContain(
       'nothing was seen',

@@ -81,7 +81,7 @@ test.each<[string, Step[]]>([
   expect(faultOf('stream', ...inTurn(steps).reverse())).toContain(reason)
 })
 
-test('what is trimmed is forgotten, and the rest is still checked', () => {
+test('trimmed entries are forgotten, and the others are still checked', () => {
   const checker = new OnlineChecker()
   let most = 0
   for (let n = 1; n <= 5_000; n++) {

@@ -27,7 +27,7 @@ function logNode(sim: Simulation): SimNode {
   return sim.nodes.get(LOG)!
 }
 
-test.each([1, 2, 3])('what it missed comes from the backlog, not as images (seed %i)', (seed) => {
+test.each([1, 2, 3])('missed records come from the backlog, and not as snapshots (seed %i)', (seed) => {
   const sim = begin(seed, 'async')
   const before = logNode(sim).cluster.recorder!.recordCount
   expect(before).toBeGreaterThan(0)

@@ -8,31 +8,34 @@ import {Route, SETTLE_MS} from './scenarios/route.ts'
 import {Line} from './scenarios/sender.ts'
 import {SimProxy} from './sim-proxy.ts'
 
-test.each(['+blpop', '+@all'])('it goes back once through any node, for a user with %s and full memory', (rules) => {
-  const {violations} = runScenario({
-    name: 'a put-back that is refused',
-    options: OPTIONS,
-    *script(stage) {
-      const route = yield* Route.open(stage, [`ACL SETUSER worker on nopass ~* +select ${rules}`])
-      const proxy = new SimProxy(stage)
-      const {eviction} = stage.node(route.master).engine
-      const workers = stage.sim.ids.map(() => proxy.client('AUTH worker any', `SELECT ${route.database}`))
-      for (const worker of workers) {
-        worker.send('BLPOP q 0')
-        yield stage.wait(SETTLE_MS)
-        worker.session.closed()
-        route.client.send('RPUSH q job')
-        yield stage.until('the element is popped', () => stage.node(route.master).engine.blocking.count === 0)
-        eviction.maxBytes = 1
-        yield stage.wait(SETTLE_MS)
-        eviction.maxBytes = 0
-        yield* route.client.call('LPOP q 9', ['job'])
-      }
-      expect(proxy.counts.putBacks).toBe(workers.length)
-    },
-  })
-  expect(violations).toEqual([])
-})
+test.each(['+blpop', '+@all'])(
+  'a popped element goes back once through any node, for a user with %s and full memory',
+  (rules) => {
+    const {violations} = runScenario({
+      name: 'a put-back that is refused',
+      options: OPTIONS,
+      *script(stage) {
+        const route = yield* Route.open(stage, [`ACL SETUSER worker on nopass ~* +select ${rules}`])
+        const proxy = new SimProxy(stage)
+        const {eviction} = stage.node(route.master).engine
+        const workers = stage.sim.ids.map(() => proxy.client('AUTH worker any', `SELECT ${route.database}`))
+        for (const worker of workers) {
+          worker.send('BLPOP q 0')
+          yield stage.wait(SETTLE_MS)
+          worker.session.closed()
+          route.client.send('RPUSH q job')
+          yield stage.until('the element is popped', () => stage.node(route.master).engine.blocking.count === 0)
+          eviction.maxBytes = 1
+          yield stage.wait(SETTLE_MS)
+          eviction.maxBytes = 0
+          yield* route.client.call('LPOP q 9', ['job'])
+        }
+        expect(proxy.counts.putBacks).toBe(workers.length)
+      },
+    })
+    expect(violations).toEqual([])
+  },
+)
 
 test('a client can have only its own last pop pushed back, and only once', () => {
   const {violations} = runScenario({

@@ -120,7 +120,7 @@ test('a ledger key is written once', () => {
   expect(new Set(writes.map(([, key]) => key)).size).toBe(4)
 })
 
-test('what a cluster in the middle of an upgrade only reads is not looked for at the end', () => {
+test('keys of a kind that the cluster refuses to write are not checked at the end', () => {
   const reads = 'GET MGET LRANGE LPOS SMEMBERS SISMEMBER ZRANGE ZSCORE XRANGE XREAD XPENDING'.split(' ')
   const schedule = new Schedule()
   const makeClient = (): WorkClient => ({
@@ -171,7 +171,7 @@ test('the floor follows what is in flight, also when nobody knows what became of
   for (const {end} of trial.sink.operations.filter(({hasFailed}) => hasFailed)) expect(end).not.toBe(Infinity)
 })
 
-test('who is steady keeps to the pace though answers take time', () => {
+test('a steady client keeps its pace although replies take time', () => {
   const counts = [true, false].map((isSteady) => {
     const trial = start({pace: 10, isSteady, keys: {register: 5}})
     run(trial, 10_000)

@@ -87,7 +87,7 @@ describe('a group', () => {
     expect(new Set(waits).size).toBeGreaterThan(1)
   })
 
-  test('who is cut off asks for ever without raising its term, and disturbs nobody when it is back', () => {
+  test('a node that is cut off keeps asking without raising its term, and disturbs nobody when it is back', () => {
     const group = new TestGroup(ABC)
     group.elect('a')
     group.cut('c')

@@ -17,7 +17,7 @@ test('nobody has no majority', () => {
   expect(() => reachedByMajority([])).toThrow()
 })
 
-test('what a majority reached is the largest value that enough voters have', async () => {
+test('the value of a majority is the largest value that enough voters have', async () => {
   await fc.assert(
     fc.property(fc.array(fc.integer({min: 0, max: 9}), {minLength: 1, maxLength: 7}), (values) => {
       const isReached = (value: number): boolean => values.filter((other) => other >= value).length * 2 > values.length

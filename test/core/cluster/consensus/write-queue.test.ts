@@ -4,7 +4,7 @@ import type {RaftMessage} from '../../../../src/core/cluster/consensus/types.ts'
 
 const message: RaftMessage = {type: 'timeoutNow', term: 1}
 
-test('what is durable grows with the writes that complete', () => {
+test('the durable part of the log grows with the writes that complete', () => {
   const queue = new WriteQueue(3)
   expect([queue.issue(5), queue.issue(8)]).toEqual([1, 2])
   expect(queue.durableIndex).toBe(3)

@@ -178,7 +178,7 @@ describe('leaving and removed', () => {
     expect(map.members).toHaveLength(1)
   })
 
-  test('what was to remove one that leaves does not hit its next process, nor one that stays', () => {
+  test('the removal of a leaving node affects neither its next process nor a node that stays', () => {
     const map = makeMap(2)
     mustApply(map, leaving(1))
     const removed = {type: 'removed', node: nodeId(1), incarnation: map.member(nodeId(1))!.incarnation} as const
@@ -193,7 +193,7 @@ describe('leaving and removed', () => {
     expect(map.members).toHaveLength(1)
   })
 
-  test('who is down is removed with all it has', () => {
+  test('a member that is down is removed with all its copies', () => {
     const map = makeMap(3)
     addCopies(map, '0', 1)
     mustApply(map, down(0), assign(2, '0'), {type: 'removed', node: nodeId(0)})
@@ -402,7 +402,7 @@ describe('accept-loss and restore', () => {
     checkMap(map)
   })
 
-  test('who is down, only votes, or is another process by now gets nothing', () => {
+  test('a member that is down, only votes, or has restarted gets nothing', () => {
     const map = lost()
     mustApply(map, {type: 'joined', member: makeMember(3, 1, true)}, down(2))
     for (const n of [2, 3, 9])

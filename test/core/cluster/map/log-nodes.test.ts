@@ -44,7 +44,7 @@ test.each([
   expect(isOn()).toBe(false)
 })
 
-test('who is back is waited for only when it says so again', () => {
+test('masters wait for a returned data log only when it asks for that again', () => {
   mustApply(map, logSync(true), down(LOG), up(LOG))
   expect(isOn()).toBe(false)
 })

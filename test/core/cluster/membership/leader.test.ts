@@ -90,11 +90,11 @@ class Office {
   }
 }
 
-test('who is up has a lease', () => {
+test('a member that is up has a lease', () => {
   expect(new Office().lease(1)).toBe(LEASE_MS_MAX)
 })
 
-test('who is down has none before it is agreed that it is up again, though it be heard of', () => {
+test('a member that is down gets no lease until the cluster agrees that it is up', () => {
   const office = new Office()
   office.silence()
   office.applyAll()
@@ -121,7 +121,7 @@ test('a busy member is declared down 10 s later than a silent one', () => {
   expect(office.now - since).toBe(BUSY_MS_MAX + LEASE_MS_MAX + LEASE_MS_MAX / 8)
 })
 
-test('who is about to be down has none either: the entry is on its way', () => {
+test('a member gets no lease once it is proposed as down', () => {
   const office = new Office()
   expect(office.lease(2)).toBe(LEASE_MS_MAX)
   office.silence()

@@ -79,7 +79,7 @@ test('a packet of or for another incarnation is dropped', () => {
   expect(b.heard).toEqual([])
 })
 
-test('what is said in several packets is acknowledging only when the last of them was executed', () => {
+test('a message in several packets is acknowledged only when the last one was executed', () => {
   const [a, b] = [makeEnd(A, B), makeEnd(B, A)]
   say(a, 'a record', 0)
   deliver(a, b, 1)
@@ -95,7 +95,7 @@ test('what is said in several packets is acknowledging only when the last of the
   expect(a.link.isAcked(1)).toBe(true)
 })
 
-test('what is not durable is not acknowledged, and then all of it at once', () => {
+test('packets are acknowledged only when they are durable, and then all at once', () => {
   let written = 0
   const [a, b] = [makeEnd(A, B), makeEnd(B, A, () => ++written)]
   const send = (text: string): number => {

@@ -10,7 +10,7 @@ function makeLinks(): Links {
   return new Links((id, its) => new Link(id, its, incarnation(1), host))
 }
 
-test('who was a member is kept on the line until it hangs up: it may not know yet that it is out', () => {
+test('a former member stays connected until it hangs up, because it may not know that it has left', () => {
   const map = makeMap(3)
   const links = makeLinks()
   const named = (): string[] => links.peers(map, nodeId(0)).map(({id}) => id)

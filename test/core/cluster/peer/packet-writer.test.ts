@@ -22,7 +22,7 @@ function content(parts: readonly Packet[]): Buffer {
   return Buffer.concat(parts.map(({bytes}) => bytes.subarray(LINK_HEAD_BYTES)))
 }
 
-test('what is kept stays what it was, whatever is written and given back meanwhile', async () => {
+test('a kept packet does not change while others are written and given back', async () => {
   await fc.assert(
     fc.property(TURNS, fc.boolean(), (turns, isReusing) => {
       const writer = new PacketWriter(isReusing)

@@ -29,7 +29,7 @@ function usable(map: ClusterMap): number[] {
   return map.members.flatMap((_, slot) => (map.isUsable(slot) ? [slot] : []))
 }
 
-test('it is not usable while another disk works; where none does all are', () => {
+test('a node with a bad disk is usable only if no other disk works', () => {
   const map = mapOf(3)
   mustApply(map, disk(0, true))
   expect(map.apply(disk(0, true)).error).toBe('it is so already')

@@ -175,7 +175,7 @@ test('the last nodes leave together: one of them keeps everything, the others go
   for (const entry of plan(map, OPTIONS)) expect(entry.type).toBe('balanced')
 })
 
-test('who asks last keeps everything: what the first has given away is not copied back', () => {
+test('the last node to leave keeps all buckets, and none is copied back to the first', () => {
   const map = makePair()
   mustApply(map, leaving(0))
   planAndApply(map)
@@ -202,7 +202,7 @@ test('the last member is not removed, though it is leaving and holds nothing', (
   for (const entry of plan(map, OPTIONS)) expect(entry.type).toBe('balanced')
 })
 
-test('what was on its way to a node that leaves is taken back', () => {
+test('copies to a node that leaves are cancelled', () => {
   const map = makePair(4)
   mustApply(map, {type: 'assign', node: nodeId(2), buckets: '0-9'})
   mustApply(map, {type: 'target', node: nodeId(1), buckets: '20-29'}, leaving(2))

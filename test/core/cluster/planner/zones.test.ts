@@ -66,7 +66,7 @@ test.each([
   for (const {masters} of describeBalance(map)) expect(Math.abs(masters - mean)).toBeLessThan(1)
 })
 
-test.each(seeds(1, 3))('whatever comes and goes, copies end in different zones (seed %i)', (seed) => {
+test.each(seeds(1, 3))('after any joins and departures, copies end in different zones (seed %i)', (seed) => {
   const random = seededRandom(seed)
   const zones = Array.from({length: 8}, () => 'abcd'[random.below(4)]!).join('')
   const map = makeZoned(zones, 1 + random.below(2))
@@ -82,7 +82,7 @@ test.each(seeds(1, 3))('whatever comes and goes, copies end in different zones (
   expectRest(map, random, {moving})
 })
 
-test('what lies in one zone is moved, though the map is in balance, and nothing else is', () => {
+test('a balanced map moves only the buckets whose copies share a zone', () => {
   const map = makeZoned('aabb')
   addCopies(map, '0-8191', 1)
   addCopies(map, '8192-16383', 2)

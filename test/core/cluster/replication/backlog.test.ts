@@ -62,7 +62,7 @@ test('records that follow come in order, with their groups', () => {
   expect(rest(backlog, 8, 0, 2)).toBe('8.1|8.2|')
 })
 
-test('what is not there any more, or of another epoch, is not made up', () => {
+test('records that are gone, or of another epoch, are not offered', () => {
   const backlog = new Backlog(() => BYTES_MAX)
   backlog.push(frames(1, [[7, 5]], [[8, 2]]))
   expect(rest(backlog, 7, 3, 5)).toBe('not there')
@@ -99,7 +99,7 @@ test('a huge change is not kept, and those before it are of no use', () => {
   expect(rest(backlog, 7, 2, 3)).toBe('7.3|')
 })
 
-test('what lies further back than is looked is not there', () => {
+test('records beyond the reach of the search count as gone', () => {
   const backlog = new Backlog(() => BYTES_MAX)
   backlog.push(frames(BACKLOG_CHUNK_BYTES, [[7, 1]]))
   backlog.push(frames(BACKLOG_CHUNK_BYTES, [[8, 1]]))
@@ -108,7 +108,7 @@ test('what lies further back than is looked is not there', () => {
   expect([pick(7), pick(8) > 0]).toEqual([-1, true])
 })
 
-test('it forgets the oldest', () => {
+test('the backlog forgets its oldest records', () => {
   const backlog = new Backlog(() => BYTES_MAX)
   const size = 100_000
   const count = Math.ceil(BYTES_MAX / size) + 5

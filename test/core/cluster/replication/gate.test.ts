@@ -21,13 +21,13 @@ function makeGate(): {gate: Gate; session: Session; told: string[]; setClean: (i
   return {gate, session, told, setClean: (now) => (isClean = now)}
 }
 
-test('what is acknowledged leaves at once while the lease holds', () => {
+test('a reply about acknowledged changes leaves at once while the lease holds', () => {
   const {gate, session} = makeGate()
   gate.touch(BUCKET, false)
   expect(gate.seal(session, 50)).toBeNull()
 })
 
-test('what is not acknowledged waits, be it written or only read', () => {
+test('a write or read of an unacknowledged change waits', () => {
   const {gate, session, told, setClean} = makeGate()
   setClean(false)
   gate.touch(BUCKET, false)
@@ -67,7 +67,7 @@ test('the fall of another bucket cuts nobody off', () => {
   expect(told).toEqual([])
 })
 
-test('who waits when a bucket falls is cut off, whatever is acknowledged until anybody looks', () => {
+test('a session that waits for a lost bucket is disconnected, even if an acknowledgement follows', () => {
   const {gate, session, told, setClean} = makeGate()
   setClean(false)
   gate.touch(BUCKET, true)
@@ -81,7 +81,7 @@ test('who waits when a bucket falls is cut off, whatever is acknowledged until a
   expect(gate.waitingCount).toBe(0)
 })
 
-test('who comes after the fall of a bucket has nothing to do with it', () => {
+test('the loss of a bucket does not affect a later request', () => {
   const {gate, session, told, setClean} = makeGate()
   setClean(false)
   gate.touch(BUCKET + 1, false)
@@ -95,7 +95,7 @@ test('who comes after the fall of a bucket has nothing to do with it', () => {
   expect(told).toEqual(['release', 'release'])
 })
 
-test('what was read without a lease is proven when the lease is there', () => {
+test('a read without a lease is answered when the lease arrives', () => {
   const {gate, session} = makeGate()
   gate.touch(BUCKET, false)
   gate.seal(session, 100)

@@ -29,7 +29,7 @@ test('each change is of the epoch in which it was made, also around epochs witho
   expect([99, 100, 101, 150, 151].map((seq) => history.epochOf(BUCKET, seq))).toEqual([5, 5, 8, 8, 9])
 })
 
-test('what is older than the last epochs, or of what was here before, is another past', () => {
+test('a position before the recorded epochs, or of an earlier copy, counts as another history', () => {
   const history = lived([1, 10], [2, 20], [3, 30], [4, 40], [5, 50], [6, 60])
   expect([1, 2].map((epoch) => history.has(BUCKET, epoch, 5))).toEqual([false, true])
   history.forget(BUCKET)

@@ -50,7 +50,7 @@ function isTold(...args: readonly string[]): boolean {
 }
 
 describe.each(WRITES)('after %s %s', (...write) => {
-  test('who reads that key waits until the copies have it, and who reads another does not', () => {
+  test('a read of that key waits until the copies have it, and a read of another does not', () => {
     expect(isTold(...write)).toBe(false)
     const isMap = write[1] === '{room}map'
     expect(isTold(isMap ? 'HGET' : 'GET', write[1]!, ...(isMap ? ['f'] : []))).toBe(false)
@@ -62,7 +62,7 @@ describe.each(WRITES)('after %s %s', (...write) => {
   })
 })
 
-test('what changes more than a key is waited for by all who read the bucket', () => {
+test('all reads of a bucket wait for a change of more than one key', () => {
   expect(isTold('RENAME', '{room}a', '{room}c')).toBe(false)
   expect(isTold('GET', '{room}b')).toBe(false)
 })
@@ -81,7 +81,7 @@ test('SORT waits for the keys that its patterns form', () => {
   expect(isTold('SORT_RO', '{room}list', 'ALPHA', 'GET', '{room}*')).toBe(false)
 })
 
-test('who counts all keys waits for all changes', () => {
+test('a count of all keys waits for all changes', () => {
   expect(isTold('SET', '{room}a', '2')).toBe(false)
   expect(isTold('DBSIZE')).toBe(false)
 })

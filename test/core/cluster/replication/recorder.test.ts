@@ -169,7 +169,7 @@ test('of a message only what follows is written, groups whole', () => {
   expect(written()).toEqual(['records 7.2 7.3|7.4|'])
 })
 
-test('who is master no more writes nothing, and is told of the new epoch', () => {
+test('a former master writes nothing, and is told of the new epoch', () => {
   giveSnapshot(7, 1)
   recorder.learn(7, EPOCH + 1, MASTER + 1)
   entries = []

@@ -44,7 +44,7 @@ function record(seq: number, epoch = 6): Buffer {
 
 const from = (positionEpoch: number, seq: number, epoch = 6) => ({bucket: BUCKET, epoch, positionEpoch, seq, index: 20})
 
-test('it is no copy: it takes no records, and cannot become master', () => {
+test('a stale copy takes no records, and cannot become master', () => {
   expect(replica.copy[BUCKET]).toBe(COPY_STALE)
   expect([replica.isComplete(BUCKET), replica.claim(BUCKET)]).toEqual([false, false])
   expect(replica.records(MASTER, record(2))).toEqual([{bucket: BUCKET, epoch: 6, code: REFUSED_GAP}])
@@ -52,7 +52,7 @@ test('it is no copy: it takes no records, and cannot become master', () => {
   expect(subject.run('get', 'key')).toBe('old')
 })
 
-test('it goes on from its place, and only from there', () => {
+test('a stale copy goes on from its place, and only from there', () => {
   expect(replica.placeOf({bucket: BUCKET, epoch: 6})).toEqual({bucket: BUCKET, epoch: 6, positionEpoch: 5, seq: 1})
   expect([replica.resume(MASTER, from(5, 2)), replica.resume(MASTER, from(5, 1, 4))]).toEqual([
     REFUSED_GAP,
@@ -70,7 +70,7 @@ test('it goes on from its place, and only from there', () => {
   expect(replica.history.has(BUCKET, 5, 1)).toBe(true)
 })
 
-test('one that meets a gap on the way goes on from there later', () => {
+test('a stale copy that meets a gap on the way goes on from there later', () => {
   replica.resume(MASTER, from(5, 1))
   replica.records(MASTER, record(2))
   expect(replica.records(MASTER, record(4))).toHaveLength(1)
@@ -116,12 +116,12 @@ describe('the messages of an older master arrive between the question of the new
   })
 })
 
-test('it goes when its bucket is lost', () => {
+test('a stale copy is dropped when its bucket is lost', () => {
   replica.drop(BUCKET, 11, false)
   expect([replica.copy[BUCKET], subject.run('exists', 'key')]).toEqual([COPY_NONE, 0])
 })
 
-test('it goes before a write is refused for want of memory', () => {
+test('a stale copy is dropped before a write is refused for want of memory', () => {
   const {eviction, keyspace} = subject.engine
   vi.spyOn(eviction, 'spare').mockImplementation(() => replica.forgetStale())
   eviction.maxBytes = keyspace.memory.usedBytes - 1

@@ -52,7 +52,7 @@ test.each([
   ['COPY', 'COPY job job DB 7'],
   ['SWAPDB in a transaction', 'MULTI; SWAPDB 1 7; EXEC'],
   ['a script', "EVAL redis.call('SELECT',7)redis.call('SET','a',1) 0"],
-])('it is refused if cluster clients have a tag that %s has also written to', (_, requests) => {
+])('FLUSHDB is refused if cluster clients have a tag that %s has also written to', (_, requests) => {
   const kv = engineWith('ordinary')
   const client = kv.connectTo(1)
   for (const request of requests.split('; ')) client.run(...request.split(' '))

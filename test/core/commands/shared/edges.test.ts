@@ -52,7 +52,7 @@ test('the record of a member has no expiry, whatever command came before', () =>
 })
 
 test(
-  'what is trimmed off a large list is freed in steps, while the list goes on and its blocks move',
+  'the trimmed part of a large list is freed in steps, while the list goes on and its blocks move',
   {tags: ['release']},
   () => {
     const subject = new TestEngine()

@@ -54,7 +54,7 @@ describe('logging in', () => {
     }
   })
 
-  test("who got in before the cluster's users were known must log in again", () => {
+  test("a client that logged in before the cluster's users were known must log in again", () => {
     const stage = new Stage()
     const [early, listener] = [stage.connect(), stage.connect()]
     listener.send('SUBSCRIBE', 'news')

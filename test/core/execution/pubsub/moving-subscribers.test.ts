@@ -72,7 +72,7 @@ function afterGoodbye(): [Node, Node, Node] {
   return [old, next, third]
 }
 
-test.each(['old', 'new'])('it counts once if the report of the %s node comes first', (first) => {
+test.each(['old', 'new'])('a moving subscriber counts once if the report of the %s node comes first', (first) => {
   const [old, next, third] = afterGoodbye()
   const leave = (): void => old.deliver(next, third)
   const arrive = (): void => {

@@ -43,7 +43,7 @@ test.each([
   expect(outcomes[1]).toEqual(outcomes[0])
 })
 
-test('it runs once: its first run leaves no write, message or count', () => {
+test('a long script runs once: its first run leaves no write, message or count', () => {
   subject.connect().run('SUBSCRIBE', 'c')
   const client = begin(`${WRITE} redis.call('publish', 'c', 'm') for i = 1, 1e7 do end`)
   expect([subject.writer.pendingBytes, subject.host.pushed.length]).toEqual([0, 0])

@@ -95,8 +95,8 @@ describe('limits', () => {
   })
 })
 
-describe('what stays', () => {
-  test('the writes before an error do', () => {
+describe('the effects of a call', () => {
+  test('the writes before an error stay', () => {
     expect(evaluate(`${WRITE} error('no')`)).toEqual(failure('no script:'))
     expect(subject.run('GET', 'k')).toBe('1')
   })
@@ -208,7 +208,7 @@ describe('a script reaches nothing outside', () => {
   })
 })
 
-describe('what is kept', () => {
+describe('the script cache', () => {
   test('scripts that are never repeated push out neither one in use nor a loaded one', () => {
     const loaded = subject.run('SCRIPT', 'LOAD', 'return -1') as string
     evaluate('return -2')

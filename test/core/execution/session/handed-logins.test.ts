@@ -26,15 +26,18 @@ test('a token logs its user in once', () => {
   expect([attach('another'), attach(), attach()]).toEqual([LOCKED, ['resumed', 'ann'], LOCKED])
 })
 
-test('it logs no other user in', () => expect(staged().attach(TOKEN, 'default')).toEqual(LOCKED))
+test('a handed login logs no other user in', () => expect(staged().attach(TOKEN, 'default')).toEqual(LOCKED))
 
-test.each(['CLIENT KILL USER ann', 'ACL DELUSER ann;ACL SETUSER ann on +@all'])('it ends with %s', (lines) => {
-  const {admin, attach} = staged()
-  for (const line of lines.split(';')) admin(line)
-  expect(attach()).toEqual(LOCKED)
-})
+test.each(['CLIENT KILL USER ann', 'ACL DELUSER ann;ACL SETUSER ann on +@all'])(
+  'a handed login ends with %s',
+  (lines) => {
+    const {admin, attach} = staged()
+    for (const line of lines.split(';')) admin(line)
+    expect(attach()).toEqual(LOCKED)
+  },
+)
 
-test('it expires', () => {
+test('a handed login expires', () => {
   const {stage, attach} = staged()
   for (let i = 0; i < LOGIN_TICKS + 10; i++) stage.pass(100)
   expect(attach()).toEqual(LOCKED)

@@ -94,7 +94,7 @@ describe('LATENCY', () => {
   })
 })
 
-describe('what a chunk of input took', () => {
+describe('the time of a chunk of input', () => {
   /** Sends requests as one chunk that took so long. */
   const chunk = (stage: Stage, client: Client, us: number, ...requests: readonly (readonly string[])[]): void => {
     for (const request of requests) client.send(...request)

@@ -156,7 +156,7 @@ describe('a session that invalidations are redirected to', () => {
   })
 })
 
-describe('who broadcasts', () => {
+describe('tracking with BCAST', () => {
   it('gets the keys of one command in one message for each prefix, each key once', () => {
     const stage = new Stage()
     const [client, writer] = [tracker(stage, 'BCAST', 'PREFIX', '{a}', 'PREFIX', '{b}'), stage.connect()]

@@ -17,7 +17,7 @@ function sent(unanswered: Unanswered): Buffer[] {
 
 const isSame = (pieces: Buffer[], expected: Buffer[]): boolean => Buffer.concat(pieces).equals(Buffer.concat(expected))
 
-test('it is not copied, fills the window, and keeps its place when the requests before it are answered', () => {
+test('a large argument is not copied, fills the window, and keeps its place when the requests before it are answered', () => {
   const unanswered = new Unanswered()
   const get = ['GET', 'k'.repeat(200)]
   const set = request(...SET)

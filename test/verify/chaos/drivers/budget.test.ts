@@ -96,7 +96,7 @@ test('places that are calm can all talk to each other, and a majority is not sac
   )
 })
 
-test('whatever is allowed leaves each bucket of the victim another copy that is up and in touch', async () => {
+test('every allowed fault leaves each bucket of the victim another copy that is up and in touch', async () => {
   const name = fc.constantFrom('n1', 'n2', 'n3', 'n4')
   const some = fc.uniqueArray(name)
   const pairs = fc.array(fc.tuple(name, name), {maxLength: 3})

@@ -41,7 +41,7 @@ test('another may begin after a heal, and lasts again', async () => {
   expect(steps).toEqual(['on', 'off'])
 })
 
-test('what went wrong at the beginning or at the end is written down, and nobody else suffers', async () => {
+test('a fault that fails to begin or end is recorded, and disturbs no other', async () => {
   const book = new FaultBook(() => 1)
   const fail = (): never => {
     throw new Error('no such process')

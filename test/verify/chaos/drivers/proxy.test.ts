@@ -82,7 +82,7 @@ test('a link that is cut one way lets bytes through the other way, and its conne
   expect(callee.text).toBe('')
 })
 
-test('what a late link held is delivered in order when it heals', async () => {
+test('the bytes that a delayed link held are delivered in order when it heals', async () => {
   const {network, dialler, callee} = await makeCall()
   const heal = network.lay({kind: 'late'}, [['a', 'b']])
   dialler.socket.write('one ')
@@ -158,7 +158,7 @@ test('a slow link keeps the order, a dribbling one cuts into pieces', async () =
   await waitFor('it goes on', () => callee.text === 'abcdefghijk')
 })
 
-test('who dials one that does not listen is turned away', async () => {
+test('a connection to a node that does not listen is refused', async () => {
   const {network, dial, stopListening} = await makePair()
   stopListening()
   const dialler = await dial()

@@ -108,7 +108,7 @@ describe('the page', () => {
     expect(page).toContain(record.command)
   })
 
-  test('what was not checked is said', () => {
+  test('the report names the checks that did not run', () => {
     const page = reportHtml(makeRecord())
     const part = page.slice(page.indexOf('What was not checked'), page.indexOf('<h2>Violations'))
     expect(part).toContain('The data log is replayed into a fresh cluster: redis has none')
@@ -179,7 +179,7 @@ describe('markup', () => {
     )
   })
 
-  test('what no document may hold is replaced', () => {
+  test('characters that no document may hold are replaced', () => {
     expect(escapeMarkup('a\u0000b\ud800c\u{1f600}\t')).toBe('a\ufffdb\ufffdc\u{1f600}\t')
   })
 })
@@ -212,7 +212,7 @@ describe('figures of faults', () => {
     expect(kinds.sort()).toEqual([...FAULT_KINDS].sort())
   })
 
-  test('what else was under way', () => {
+  test('the report shows the other operations that were under way', () => {
     const faults = [
       fault('kill', 0, 1_000),
       fault('move', 500, 2_000),

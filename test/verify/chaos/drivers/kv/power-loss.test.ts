@@ -15,7 +15,7 @@ function inodeOf(path: string): bigint {
   return statSync(path, {bigint: true}).ino
 }
 
-test('what was synced stays, and each end that the rest can have comes about', () => {
+test('synced bytes stay, and each possible fate of the others occurs', () => {
   const {path: dir} = tempDir('power')
   const file = join(dir, 'sub', 'file')
   const whole = join(dir, 'whole')

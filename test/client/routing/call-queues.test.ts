@@ -23,7 +23,7 @@ function moved(nodes: BatchNodes, key: string): string {
   return `-MOVED ${bucketOf(key)} ${formatAddress(nodes.b.address)}`
 }
 
-describe('what forms a batch', () => {
+describe('the calls that form a batch', () => {
   test('the calls of a turn for a bucket that is written, with the reads before the write', async () => {
     const {nodes, kv} = await start()
     nodes.onAttempt = answerAll
