@@ -92,7 +92,6 @@ import type {MemberInfo} from './cluster/map/member.ts'
 import {Search} from './execution/search/search.ts'
 
 const FIRST_STEP_BUDGET = 1000
-/** Ticks between two scans for old receipt keys: about five seconds. */
 /** The byte '-', with which every error reply begins. */
 const MINUS = 45
 /** The fraction of the remaining budget that one kind of background work may use. */
