@@ -62,7 +62,8 @@ test.each([
   disk.block()
   onTestFinished(() => disk.release())
   if (cause === 'sync') {
-    await reader!.call('WAITAOF', 1, 0, 1)
+    // The earlier write may be synced already, so a sync needs another one.
+    send(await connectTo(port), 'INCR', 'unsynced')
     await waitFor('a sync runs', () => disk.waiting.includes('sync'))
   }
   const first = send(writer!, 'SET', 'first', value)
