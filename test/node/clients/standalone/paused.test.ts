@@ -61,7 +61,7 @@ describe.each(CASES)('database $database through $node', ({database, node}) => {
 
   async function expectNoChange(): Promise<void> {
     const reader = await open('CLIENT UNPAUSE')
-    expect(await pipeline(reader, 'EXISTS a b c', 'LLEN q')).toEqual([0, 1])
+    expect(await pipeline(reader, 'EXISTS a b c', 'LLEN q')).toEqual(['0', '1'])
   }
 
   afterEach(() => admin('CLIENT UNPAUSE'))
