@@ -35,7 +35,7 @@ export type OnUnknownOutcome = 'error' | 'close'
 
 export interface Hello {
   /** `passing`: requests go to the old server of a migration. Only `on` allows batches. */
-  readonly state: 'on' | 'passing'
+  readonly state: 'on' | 'passing' | 'off'
   /** The stamp for batches that begin on this connection, until a `HandBack` brings a new one. */
   readonly stamp: number
   /** The cluster's setting. */
@@ -87,11 +87,11 @@ export function helloText({state, stamp, onUnknownOutcome}: Hello): string {
   return `${state} ${stamp} ${onUnknownOutcome}`
 }
 
-/** `text` is the content of the simple string reply. A state that a later version adds allows no batches either. */
+/** `text` is the content of the simple string reply. A state that a later version adds counts as `off`. */
 export function parseHello(text: string): Hello {
   const [state, stamp, onUnknownOutcome] = text.split(' ')
   return {
-    state: state === 'on' ? 'on' : 'passing',
+    state: state === 'on' || state === 'passing' ? state : 'off',
     stamp: Number(stamp) || 0,
     onUnknownOutcome: onUnknownOutcome === 'close' ? 'close' : 'error',
   }

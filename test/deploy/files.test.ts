@@ -50,7 +50,7 @@ async function verifiedLine(name: string, variables: Readonly<Record<string, str
 async function expectLogged(dir: string): Promise<void> {
   await waitFor(
     'the log has the key',
-    async () => /"op":"set"/.test((await kv(['log', 'tail', dir, '--key', 'n', '--images', '--json'])).stdout),
+    async () => /"op":"set"/.test((await kv(['log', 'tail', dir, '--key', 'n', '--snapshots', '--json'])).stdout),
     {intervalMs: 500},
   )
 }

@@ -13,7 +13,7 @@ test('HELLO is read as it was written, and an unknown state allows no batches', 
   expect(parseHello(helloText(hello))).toEqual(hello)
   expect(parseHello('on 3 error and more')).toEqual({state: 'on', stamp: 3, onUnknownOutcome: 'error'})
   for (const text of ['OK', '', 'later x y'])
-    expect(parseHello(text)).toEqual({state: 'passing', stamp: 0, onUnknownOutcome: 'error'})
+    expect(parseHello(text)).toEqual({state: 'off', stamp: 0, onUnknownOutcome: 'error'})
 })
 
 test('a hand-back is read as it was written, but only for its own session', () => {

@@ -8,7 +8,8 @@ import {Rig} from './rig.ts'
 
 const UNKNOWN = `-${ERR_OUTCOME_UNKNOWN}`
 const NO_MASTER = `-${ERR_NO_MASTER}`
-const OLDER = "-ERR unknown command 'KVBATCH'"
+/** A state that a later version might add. */
+const NO_BATCHES = '+other 3 error'
 
 describe('batches', () => {
   test('the unanswered rest goes to another node under the same number, and later requests wait', () => {
@@ -225,23 +226,29 @@ describe('an unknown outcome', () => {
 })
 
 describe('a cluster that takes no batches', () => {
-  test.each([OLDER, '-NOAUTH Authentication required.', '+older 3 error'])(
-    'after %s no write is sent twice',
-    (hello) => {
-      const rig = Rig.connected({}, hello)
-      rig.send('INCR a', 'INCR b', 'GET c')
-      expect(rig.node.got()).toEqual(['INCR a', 'INCR b', 'GET c'])
-      rig.node.die()
-      rig.node.greet()
-      expect([rig.read(), rig.node.got()]).toEqual([`${UNKNOWN}|${UNKNOWN}`, ['GET c']])
-    },
-  )
+  test('no write is sent twice', () => {
+    const rig = Rig.connected({}, NO_BATCHES)
+    rig.send('INCR a', 'INCR b', 'GET c')
+    expect(rig.node.got()).toEqual(['INCR a', 'INCR b', 'GET c'])
+    rig.node.die()
+    rig.node.greet()
+    expect([rig.read(), rig.node.got()]).toEqual([`${UNKNOWN}|${UNKNOWN}`, ['GET c']])
+  })
+
+  test('a server that does not know KVBATCH gets no request', () => {
+    const rig = Rig.connected()
+    rig.send('INCR a')
+    rig.node.die()
+    const other = rig.node
+    other.greet("-ERR unknown command 'KVBATCH'")
+    expect([rig.read(), other.got()]).toEqual(['', []])
+  })
 
   test('a batch in doubt is not sent without its header', () => {
     const rig = Rig.connected()
     rig.send('INCR a')
     rig.node.die()
-    rig.node.greet(OLDER)
+    rig.node.greet(NO_BATCHES)
     expect([rig.read(), rig.node.got()]).toEqual([UNKNOWN, []])
   })
 

@@ -68,7 +68,7 @@ describe('the problems of a cluster', () => {
       kind: 'down',
       severity: 'outage',
       buckets: '5-9',
-      command: 'kv node start --host 10.0.0.1 --port 7000 --data-dir DIR --join 127.0.0.1:7379',
+      command: 'kv node start --host 10.0.0.1 --port 7000 --memory-only --join 127.0.0.1:7379',
     })
     expect(waiting[0]!.text).toContain('5 buckets (5-9)')
     expect(waiting.slice(1).every(({severity}) => severity === 'risk')).toBe(true)
@@ -125,7 +125,7 @@ describe('the problems of a cluster', () => {
     expect(problem).toMatchObject({
       kind: 'no-leader',
       text: expect.stringMatching(/^No leader, 1 of 3 voters: start 10\.0\.0\.1:7000 or 10\.0\.0\.2:7000\. /) as string,
-      command: 'kv node start --host 10.0.0.1 --port 7000 --data-dir DIR --join 127.0.0.1:7379',
+      command: 'kv node start --host 10.0.0.1 --port 7000 --memory-only --join 127.0.0.1:7379',
     })
     const summary = summaryLines(state, [problem!], new Chalk({level: 0}))
     expect(summary.split('\n')[0]).toBe(

@@ -244,7 +244,7 @@ describe('variables', () => {
   test('flags win over variables, and variables over the file', async () => {
     const env = {
       KV_ZONE: 'variable',
-      KV_MAXMEMORY: '2g\r',
+      KV_MAX_MEMORY: '2g\r',
       KV_VOTER_ONLY: 'false',
       KV_PASSWORD: 'p',
       KV_MAX_CLIENTS: '',
@@ -252,7 +252,7 @@ describe('variables', () => {
     const text = 'zone file\nmaxmemory 1g\nmaxclients 7\nvoter-only yes\npassword-file @/none'
     const {given, origins} = await check(text, {env, flags: ['--zone', 'flag', '--sentinel-port', '1']})
     expect(given).toMatchObject({zone: 'flag', 'max-memory': '2g', 'max-clients': '7', 'voter-only': 'no'})
-    expect(origins).toMatchObject({zone: '--zone', 'max-memory': 'KV_MAXMEMORY', requirepass: 'KV_PASSWORD'})
+    expect(origins).toMatchObject({zone: '--zone', 'max-memory': 'KV_MAX_MEMORY', requirepass: 'KV_PASSWORD'})
   })
 
   test('--max-away wins over max-away-seconds in the file', async () => {

@@ -34,7 +34,7 @@ describe('kv log replay', () => {
   test('brings a log into a node and says so; a second time it is refused', {tags: ['ci']}, async () => {
     const {dir, recorder} = await logOf()
     const {port} = (await liveNode()).address
-    const args = ['log', 'replay', dir, '--to', `127.0.0.1:${port}`, '--only', known(recorder)]
+    const args = ['log', 'replay', dir, '--to', `127.0.0.1:${port}`, '--bucket', known(recorder)]
     const first = await kv(args)
     expect(first).toMatchObject({exit: 0, stderr: ''})
     expect(first.stdout).toMatch(/^21 keys written: 20 strings, 1 hash with 2 fields, .*\nRead back: 21 keys/s)
@@ -65,7 +65,7 @@ describe('kv log replay', () => {
       dir,
       '--to',
       `127.0.0.1:${redis}`,
-      '--only',
+      '--bucket',
       known(recorder),
       '--rate',
       '20',
@@ -136,7 +136,7 @@ describe('kv log replay', () => {
     bytes[bytes.indexOf('value 4')]! ^= 1
     writeFileSync(file, bytes)
     const {port} = (await liveNode()).address
-    const args = ['log', 'replay', dir, '--to', `127.0.0.1:${port}`, '--only', known(recorder)]
+    const args = ['log', 'replay', dir, '--to', `127.0.0.1:${port}`, '--bucket', known(recorder)]
     expect(await kv(args)).toMatchObject({exit: 1, stderr: expect.stringContaining('is damaged at byte')})
     expect(await dumpServer(port)).toEqual([])
     const salvaged = await kv([...args, '--salvage'])

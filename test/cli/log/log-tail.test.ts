@@ -233,11 +233,6 @@ describe('filters', () => {
 })
 
 describe('kv log tail', () => {
-  test('--images is an alias of --snapshots', async () => {
-    const {stdout} = await kv(['log', 'tail', await folderOf(everyKind()), '--images'])
-    expect(stdout.trimEnd().split('\n')).toEqual(person(everyKind()))
-  })
-
   test('shows a folder; a reader that leaves ends it quietly', async () => {
     const dir = await folderOf(everyKind())
     const all = await kv(['log', 'tail', dir, '--snapshots'])

@@ -107,11 +107,10 @@ test.each([
 })
 
 test.each([
-  [8, 81, 'it was too slow to renew its lease'],
-  [8, 760, 'it stopped answering'],
-  [7, 81, 'it stopped answering'],
-])('at level %i, a connected node that answered %i ms ago is down because %s', (level, ms, why) => {
-  const leader = new Leader(level)
+  [81, 'it was too slow to renew its lease'],
+  [760, 'it stopped answering'],
+])('a connected node that answered %i ms ago is down because %s', (ms, why) => {
+  const leader = new Leader()
   leader.connected.set(nodeId(1), member(1))
   leader.pass(ms)
   const text = `10.0.0.1:7000 went down: ${why}. Its last answer came ${ms} ms ago`

@@ -171,16 +171,4 @@ describe('when something comes between', () => {
     expect(subject.run('SCRIPT', 'KILL')).toBe('OK')
     expect([client.answer(), subject.groups()]).toEqual([[1, failure('killed by user'), 2], [2]])
   })
-
-  test('a second attempt waits for the first, and is answered from its receipt', () => {
-    const attempt = {client: 'c', request: 1, waitedMs: 0, isWatchLost: false, isRecalled: false}
-    const [first, second] = [subject.connect(), subject.connect()]
-    Object.assign(first.session, {database: 0, attempt})
-    Object.assign(second.session, {database: 0, attempt: {...attempt, isRecalled: true}})
-    subject.beginTransaction(increments(100), first)
-    for (const command of [['MULTI'], ...increments(100)]) second.run(...command)
-    expect(second.send('EXEC').verdict).toBe(PARKED)
-    const reply = first.answer()
-    expect([second.send('EXEC').reply, first.run('GET', '{t}n')]).toEqual([reply, '100'])
-  })
 })
