@@ -49,9 +49,9 @@ function fixedTime(flag: string, text: string): number | undefined {
   const time = Date.parse(`${year}-${month}-${day}T${clock}${/^[zug]/i.test(zone) ? 'Z' : zone}`)
   if (Number.isNaN(time)) return undefined
   // Date.parse rolls over: 31 November would become 1 December.
-  const days = new Date(Date.UTC(Number(year), Number(month), 0)).getUTCDate()
-  if (Number(day) <= days) return time
-  throw new KvError('E_USAGE', `--${flag} ${text}: there is no such day, ${year}-${month} has ${days}.`)
+  const {daysInMonth} = Temporal.PlainYearMonth.from(`${year}-${month}`)
+  if (Number(day) <= daysInMonth) return time
+  throw new KvError('E_USAGE', `--${flag} ${text}: there is no such day, ${year}-${month} has ${daysInMonth}.`)
 }
 
 /** Errors: E_USAGE. */
