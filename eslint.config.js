@@ -106,8 +106,9 @@ export default defineConfig(
         'error',
         {
           patterns: [
-            // crc32 and hash are pure functions of bytes; nothing else that Node.js brings is let in.
-            {regex: '^node:(?!zlib$|crypto$)', message: 'The core does no I/O.'},
+            // crc32, hash and isUtf8 are pure functions of bytes; nothing else that Node.js brings is let in.
+            {regex: '^node:(?!zlib$|crypto$|buffer$)', message: 'The core does no I/O.'},
+            {regex: '^node:buffer$', allowImportNames: ['isUtf8'], message: 'Only isUtf8: Buffer is a global.'},
             {regex: '^node:crypto$', allowImportNames: ['hash'], message: 'Only hash: chance is an argument here.'},
             {
               regex: '^node:zlib$',

@@ -1,6 +1,6 @@
+import {isUtf8} from 'node:buffer'
 import {Args, Flags} from '@oclif/core'
 import {formatAddress} from '../src/base/address.ts'
-import {utf8Text} from '../src/base/saved-text.ts'
 import {waitingCommand} from '../src/client/commands/command.ts'
 import {isError, type Reply} from '../src/client/protocol/reply.ts'
 import {ReplyError} from '../src/client/errors.ts'
@@ -108,7 +108,7 @@ export default class Exec extends BaseCommand {
     const text = isRaw ? rawReply(reply) : Buffer.from(await this.#show(words, reply))
     process.stdout.write(flags.exact ? text : Buffer.concat([text, Buffer.from('\n')]))
     // Warn now: an added newline can damage a binary file, and in an archive that shows only much later.
-    if (isRaw && !flags.exact && process.stderr.isTTY && Buffer.isBuffer(reply) && utf8Text(reply) === null)
+    if (isRaw && !flags.exact && process.stderr.isTTY && Buffer.isBuffer(reply) && !isUtf8(reply))
       this.note('A newline was added after these bytes; --exact leaves it out.')
     return undefined
   }

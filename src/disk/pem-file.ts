@@ -1,9 +1,9 @@
 /** Reads a file of certificates or a key, however an editor or another system saved it. */
 import {X509Certificate} from 'node:crypto'
 import {readFileSync, statSync} from 'node:fs'
-import {savedText} from '../base/saved-text.ts'
 import {KvError} from '../errors.ts'
 import {describeErrno} from './durable-file.ts'
+import {decodeAnyBytes} from './text-file.ts'
 
 /** The size limit of a PEM file. All root certificates of a system take about a quarter of it. */
 const PEM_BYTES_MAX = 1024 * 1024
@@ -22,9 +22,8 @@ export function readPem(flag: string, path: string, kind: PemKind): string[] {
     throw refuse(`cannot be read: ${describeErrno(error)}`, 'Is the path right, and may this user read it?')
   }
   if (bytes === null) throw refuse(`has more than ${PEM_BYTES_MAX} bytes`, `Name a file with the ${kind} in PEM.`)
-  const saved = savedText(bytes)
   // The text around the blocks may be in any encoding.
-  const text = typeof saved === 'string' ? saved : bytes.toString('latin1')
+  const text = decodeAnyBytes(bytes, refuse)
   const blocks = [...text.matchAll(BLOCKS)].filter(([, label]) =>
     label!.endsWith(kind === 'key' ? 'PRIVATE KEY' : 'CERTIFICATE'),
   )

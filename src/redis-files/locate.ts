@@ -4,7 +4,7 @@
  */
 import {closeSync, existsSync, openSync, readFileSync, readSync, readdirSync, statSync} from 'node:fs'
 import {basename, dirname, join} from 'node:path'
-import {savedText} from '../base/saved-text.ts'
+import {decodeText} from '../disk/text-file.ts'
 import {KvError} from '../errors.ts'
 import {versionOfMagic} from '../rdb/format.ts'
 import {STDIN, isGzip} from './file-bytes.ts'
@@ -88,8 +88,8 @@ function listedIn(manifest: string): string[] {
   const refuse = (why: string): never => {
     throw new KvError('E_REDIS_FILE', `The manifest ${manifest} ${why}.`, 'Copy the whole folder again.')
   }
-  const text = statSync(manifest).size > MANIFEST_BYTES_MAX ? null : savedText(readFileSync(manifest))
-  if (typeof text !== 'string') return refuse('is no text')
+  if (statSync(manifest).size > MANIFEST_BYTES_MAX) refuse(`has more than ${MANIFEST_BYTES_MAX} bytes`)
+  const text = decodeText(readFileSync(manifest), refuse)
   const lines = text.split(/\r?\n/).filter((line) => !/^\s*(#|$)/.test(line))
   const listed = lines.map((line, i) => {
     const name = /(?:^|\s)file\s+("(?:[^"\\]|\\.)*"|\S+)/i.exec(line)?.[1]

@@ -1,15 +1,16 @@
 /** The console without a person: lines from standard input, one after the other, until the first that fails. */
-import {SavedBytes, strangeByte, strangeWords, utf8Text, type StrangeLine} from '../base/saved-text.ts'
+import {isUtf8} from 'node:buffer'
+import {utf8Chunks} from '../disk/text-file.ts'
 import {KvError} from '../errors.ts'
 import {parseLine} from '../cli/input/command-line.ts'
 import type {Outcome} from './console.ts'
 
 const LINE_FEED = 0x0a
 const RETURN = 0x0d
-const NOTHING = Buffer.alloc(0)
+const BYTE_HINT = 'Save it as UTF-8. Where you mean a byte, write an escape such as "\\xfc".'
 
 export interface ScriptOptions {
-  readonly input: AsyncIterable<Buffer | string>
+  readonly input: AsyncIterable<Buffer>
   /** Continue after a line that fails. */
   readonly keepsGoing: boolean
   /** Never rejects. */
@@ -22,25 +23,25 @@ export interface ScriptOptions {
   readonly failed: (line: number) => void
 }
 
-/** Resolves to true if all went well. */
+/** Resolves to true if all went well. Errors: E_USAGE if the input is UTF-16 that cannot be decoded. */
 export async function runScript(options: ScriptOptions): Promise<boolean> {
   const {input, keepsGoing, run, refuse, unfinished, failed} = options
   let typed = ''
-  let strange: StrangeLine | undefined
+  let invalid: KvError | undefined
   let isGood = true
   let [line, firstLine] = [0, 0]
   for await (const bytes of linesOf(input)) {
     line++
     if (typed === '') firstLine = line
-    if (utf8Text(bytes) === null) strange ??= {line, byte: strangeByte(bytes)}
-    const text = bytes.toString()
+    if (!isUtf8(bytes)) invalid ??= scriptError(`is not UTF-8 in line ${line}`, BYTE_HINT)
+    const text = line === 1 ? bytes.toString().replace(/^\ufeff/, '') : bytes.toString()
     typed = typed === '' ? text : `${typed}\n${text}`
     const {kind} = parseLine(typed)
     if (kind === 'unfinished') continue
-    const [whole, wrong] = [typed, strange]
+    const [whole, wrong] = [typed, invalid]
     typed = ''
-    strange = undefined
-    if (wrong && kind !== 'nothing') refuse(strangeError(wrong))
+    invalid = undefined
+    if (wrong && kind !== 'nothing') refuse(wrong)
     const outcome = wrong && kind !== 'nothing' ? 'failed' : await run(whole)
     if (outcome === 'leave') return isGood
     if (outcome === 'failed') isGood = false
@@ -57,10 +58,9 @@ export async function runScript(options: ScriptOptions): Promise<boolean> {
  * Yields lines without their ends as soon as they arrive, because the writer of the pipe may wait for the answers. A
  * line ends with LF, CR LF, or CR alone.
  */
-async function* linesOf(input: AsyncIterable<Buffer | string>): AsyncGenerator<Buffer, void, void> {
-  const saved = new SavedBytes()
+async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, void> {
   let begun: Buffer[] = []
-  function* split(bytes: Buffer): Generator<Buffer, void, void> {
+  for await (const bytes of utf8Chunks(input, scriptError)) {
     let from = 0
     for (let end = bytes.indexOf(LINE_FEED); end >= 0; end = bytes.indexOf(LINE_FEED, from)) {
       yield* withoutReturns(Buffer.concat([...begun, bytes.subarray(from, end)]))
@@ -69,8 +69,6 @@ async function* linesOf(input: AsyncIterable<Buffer | string>): AsyncGenerator<B
     }
     if (from < bytes.length) begun.push(bytes.subarray(from))
   }
-  for await (const chunk of input) yield* split(saved.take(Buffer.from(chunk), false))
-  yield* split(saved.take(NOTHING, true))
   if (begun.length > 0) yield* withoutReturns(Buffer.concat(begun))
 }
 
@@ -83,12 +81,6 @@ function* withoutReturns(line: Buffer): Generator<Buffer, void, void> {
   yield line.subarray(from, line.at(-1) === RETURN ? -1 : undefined)
 }
 
-/** The error for a line that is not UTF-8. Only its author knows which encoding was meant. */
-function strangeError(strange: StrangeLine): KvError {
-  const code = strange.byte.toString(16).padStart(2, '0')
-  return new KvError(
-    'E_USAGE',
-    `The script cannot be read: ${strangeWords(strange).message}.`,
-    `Save it as UTF-8, or write "\\x${code}" where you mean the byte.`,
-  )
+function scriptError(why: string, hint: string): KvError {
+  return new KvError('E_USAGE', `The script ${why}.`, hint)
 }

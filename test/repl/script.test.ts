@@ -9,7 +9,7 @@ import {beforeAll, expect, test} from 'vitest'
 import {hasEscapes, kv, shell} from '../cli/kv-command.ts'
 import {startKvChild} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
-import {SAVED_FORMS} from '../support/saved-forms.ts'
+import {SAVED_FORMS, UNMARKED_FORMS} from '../support/saved-forms.ts'
 import {needsPrograms} from '../support/programs.ts'
 import {tempDir} from '../support/temp.ts'
 import type {Finished} from '../support/child.ts'
@@ -184,8 +184,13 @@ test('bytes come through as they are, also those that are no text', async () => 
 })
 
 test.each(SAVED_FORMS)('a script in %s', async (_name, save) => {
-  const {exit, stdout, stderr} = await script(save('set city "Zürich"\r\nget city\r\n\r\n'))
-  expect([exit, stdout, stderr]).toEqual([0, 'OK\nZürich\n', ''])
+  const {exit, stdout, stderr} = await script(save('set city "Zürich\ufffd"\r\nget city\r\n\r\n'))
+  expect([exit, stdout, stderr]).toEqual([0, 'OK\nZürich\ufffd\n', ''])
+})
+
+test.each(UNMARKED_FORMS)('a script in %s is refused before its first line', async (_name, save) => {
+  const {exit, stdout, stderr} = await script(save('set city Bern\r\n'), '--keep-going')
+  expect([exit, stdout, stderr]).toEqual([2, '', expect.stringContaining('UTF-16 without a byte-order mark')])
 })
 
 test('lines may end with a carriage return alone, and the last one with nothing', async () => {
@@ -201,7 +206,7 @@ test('a line in a legacy code page is refused, not stored as something else', as
   expect([ended.exit, ended.stdout, ended.stderr]).toEqual([
     1,
     'OK\n',
-    'kv: The script cannot be read: line 3 is not UTF-8 (byte 0xfc). Save it as UTF-8, or write "\\xfc" where you mean the byte.\n',
+    'kv: The script is not UTF-8 in line 3. Save it as UTF-8. Where you mean a byte, write an escape such as "\\xfc".\n',
   ])
   expect(await script(text, '--keep-going')).toMatchObject({exit: 1, stdout: 'OK\nOK\n'})
   expect((await script('exists l:b\n')).stdout).toBe('0\n')

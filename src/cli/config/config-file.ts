@@ -4,10 +4,11 @@
  *
  * No error quotes a line, because a line may hold a password.
  */
+import {isUtf8} from 'node:buffer'
 import {closeSync, globSync, openSync, readSync, realpathSync} from 'node:fs'
 import {resolve} from 'node:path'
-import {SavedBytes, utf8Text} from '../../base/saved-text.ts'
 import {describeErrno} from '../../disk/durable-file.ts'
+import {decodeText} from '../../disk/text-file.ts'
 import {KvError} from '../../errors.ts'
 import {splitInline} from '../../resp/inline.ts'
 import {Request} from '../../resp/request.ts'
@@ -15,6 +16,8 @@ import {Request} from '../../resp/request.ts'
 /** For all files together. A stock redis.conf has about 100 KB. */
 const BYTES_MAX = 4 * 1024 * 1024
 const FILES_MAX = 1_000
+/** A comment may be in any encoding. */
+const COMMENTS = /^(\xef\xbb\xbf)?[ \t\f\v]*#.*/gm
 
 export interface Directive {
   /** In lower case. */
@@ -83,9 +86,9 @@ class Reader implements ConfigFile {
       throw configError(include, `this include makes a loop: ${loop}`, 'Remove one of these includes.')
     }
     this.#open.push(real)
-    // One character for each byte: a comment may be in any encoding.
-    const lines = new SavedBytes().take(this.#bytesOf(path, include), true).toString('latin1')
-    for (const [index, line] of lines.split(/\r\n?|\n/).entries()) {
+    for (const [index, line] of this.#textOf(path, include)
+      .split(/\r\n?|\n/)
+      .entries()) {
       const directive = parseLine(line, `${path} line ${index + 1}`)
       if (directive?.name === 'include') this.#include(directive)
       else if (directive) this.directives.push(directive)
@@ -102,7 +105,7 @@ class Reader implements ConfigFile {
   }
 
   /** Reads no more than the limit, also from a pipe or a device. */
-  #bytesOf(path: string, include: Directive | null): Buffer {
+  #textOf(path: string, include: Directive | null): string {
     const fail = (why: string, hint?: string): KvError =>
       include
         ? configError(include, `the included file ${path} ${why}`, hint)
@@ -121,7 +124,7 @@ class Reader implements ConfigFile {
     }
     if (this.#bytes > BYTES_MAX || ++this.#files > FILES_MAX)
       throw fail(`passes the limit of ${BYTES_MAX / 1024 / 1024} MB in ${FILES_MAX} files`, 'Is it the right file?')
-    return this.#buffer.subarray(start, this.#bytes)
+    return decodeText(this.#buffer.subarray(start, this.#bytes), fail, COMMENTS)
   }
 }
 
@@ -137,19 +140,19 @@ function realPath(path: string): string {
 /** Null: the line is empty or a comment. Errors: E_CONFIG. */
 function parseLine(line: string, origin: string): Directive | null {
   // Files that were joined with cat have a byte-order mark in the middle.
-  const text = line.replace(/^(\xef\xbb\xbf)?[ \t\f\v]*/, '')
+  const text = line.replace(/^\ufeff?[ \t\f\v]*/, '')
   if (text === '' || text.startsWith('#')) return null
-  const request = new Request()
-  if (!splitInline(Buffer.from(text, 'latin1'), 0, text.length, request))
+  const [bytes, request] = [Buffer.from(text), new Request()]
+  if (!splitInline(bytes, 0, bytes.length, request))
     throw configError(
       {origin},
       'a quote is not closed, or no space follows it',
       'Inside quotes, write \\" for a quote.',
     )
   const [name, ...args] = Array.from({length: request.argc}, (_, i) => {
-    const word = utf8Text(request.buf.subarray(request.off[i], request.off[i]! + request.len[i]!))
-    if (word === null) throw configError({origin}, 'the line is not UTF-8', 'Save the file as UTF-8.')
-    return word
+    const word = request.buf.subarray(request.off[i], request.off[i]! + request.len[i]!)
+    if (!isUtf8(word)) throw configError({origin}, 'the \\x escapes are not UTF-8', 'Write the characters themselves.')
+    return word.toString()
   })
   return {name: name!.toLowerCase(), args, origin}
 }

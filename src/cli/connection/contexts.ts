@@ -7,7 +7,7 @@
  */
 import {chmodSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs'
 import {dirname, join, resolve} from 'node:path'
-import {savedText, strangeWords, type StrangeLine} from '../../base/saved-text.ts'
+import {decodeText} from '../../disk/text-file.ts'
 import {KvError} from '../../errors.ts'
 import {nodeAddresses} from '../../tools/text/addresses.ts'
 import {wantsTls, type AccessFlags, type ConnectFlags} from './connect.ts'
@@ -53,9 +53,9 @@ export function contextsPath(env: Env = process.env): string {
  * Returns no contexts if the file does not exist. Errors: E_CONTEXT if it cannot be read, or is not a contexts file.
  */
 export function readContexts(path = contextsPath()): Contexts {
-  let text: string | StrangeLine
+  let bytes: Buffer
   try {
-    text = savedText(readFileSync(path))
+    bytes = readFileSync(path)
   } catch (error) {
     const {code} = error as NodeJS.ErrnoException
     if (code === 'ENOENT') return {current: null, byName: new Map()}
@@ -65,10 +65,7 @@ export function readContexts(path = contextsPath()): Contexts {
       `Look at it with: ls -l ${shellQuote(path)}`,
     )
   }
-  if (typeof text !== 'string') {
-    const {message, hint} = strangeWords(text)
-    throw new KvError('E_CONTEXT', `The contexts in ${path} cannot be read: ${message}.`, hint)
-  }
+  const text = decodeText(bytes, (why, hint) => new KvError('E_CONTEXT', `The contexts file ${path} ${why}.`, hint))
   const contexts = parseContexts(text)
   if (typeof contexts !== 'string') return contexts
   throw new KvError(

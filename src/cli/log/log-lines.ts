@@ -7,6 +7,7 @@
  * recognises plain text, and only other values are escaped byte by byte. A value can never move a terminal's cursor or
  * start a new line.
  */
+import {isUtf8} from 'node:buffer'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isPartOp, partFacts, type Fact} from '../../datalog/reader/part-facts.ts'
 import {NO_EXPIRY, type RecordCursor} from '../../record/codec.ts'
@@ -188,7 +189,6 @@ function jsonFact(fact: Fact): string {
 function json(buf: Buffer, off: number, length: number): string {
   const ascii = buf.toString('latin1', off, off + length)
   if (PLAIN.test(ascii)) return `"${ascii}"`
-  const text = buf.toString('utf8', off, off + length)
-  const isText = !text.includes('\ufffd') || Buffer.from(text).equals(buf.subarray(off, off + length))
-  return isText ? JSON.stringify(text) : `{"base64":"${buf.toString('base64', off, off + length)}"}`
+  const bytes = buf.subarray(off, off + length)
+  return isUtf8(bytes) ? JSON.stringify(bytes.toString()) : `{"base64":"${bytes.toString('base64')}"}`
 }

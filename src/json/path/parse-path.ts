@@ -1,4 +1,5 @@
 /** Parses a path. */
+import {isUtf8} from 'node:buffer'
 import {JSON_PATH_BYTES_MAX} from '../../constants.ts'
 import {parseNumber} from '../numbers.ts'
 import {JsonError, JsonLimitError} from '../tokens.ts'
@@ -18,9 +19,8 @@ const OPERATOR = /[=!<>]=|=~|[<>]/y
 export function parsePath(bytes: Buffer): Path {
   if (bytes.length > JSON_PATH_BYTES_MAX)
     throw new JsonLimitError(`ERR a JSON path may have at most ${JSON_PATH_BYTES_MAX / 1024} KB`)
+  if (!isUtf8(bytes)) throw new JsonError('ERR the JSON path is not valid UTF-8')
   const source = bytes.toString()
-  if (source.includes('\ufffd') && !Buffer.from(source).equals(bytes))
-    throw new JsonError('ERR the JSON path is not valid UTF-8')
   const isLegacy = !/^\$(?:$|\s*[.[])/.test(source)
   return {isLegacy, segments: source === '.' ? [] : new PathParser(source).whole(isLegacy)}
 }

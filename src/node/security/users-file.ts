@@ -3,10 +3,10 @@
  * reads block the engine. Writes sync the file, and do not block it.
  */
 import {readFileSync, statSync} from 'node:fs'
-import {savedText, strangeWords} from '../../base/saved-text.ts'
 import {USERS_BYTES_MAX} from '../../constants.ts'
 import {readUsers} from '../../core/execution/acl/users-file.ts'
 import {describeErrno, replaceFile} from '../../disk/durable-file.ts'
+import {decodeText} from '../../disk/text-file.ts'
 import {KvError} from '../../errors.ts'
 import type {CommandTable} from '../../core/execution/command/command-table.ts'
 import type {UsersFile} from '../../core/execution/acl/users-file.ts'
@@ -49,12 +49,10 @@ export function usersFileAt(path: string): UsersFile {
 function read(path: string): string | Error {
   try {
     if (statSync(path).size > FILE_BYTES_MAX) return new Error(`it has more than ${FILE_BYTES_MAX} bytes`)
-    const text = savedText(readFileSync(path))
-    if (typeof text === 'string') return Buffer.from(text).toString('latin1')
-    const {message, hint} = strangeWords(text)
-    return new Error(`${message}. ${hint.replace(/\.$/, '')}`)
+    const refuse = (why: string, hint: string): KvError => new KvError('E_USAGE', `it ${why}. ${hint.slice(0, -1)}`)
+    return Buffer.from(decodeText(readFileSync(path), refuse)).toString('latin1')
   } catch (error) {
-    return new Error(`it cannot be read: ${describeErrno(error)}`)
+    return error instanceof KvError ? error : new Error(`it cannot be read: ${describeErrno(error)}`)
   }
 }
 

@@ -1,7 +1,7 @@
 /** Prints a reply in the form that its destination needs: for a screen, as JSON, or as raw bytes. */
+import {isUtf8} from 'node:buffer'
 import type {ChalkInstance} from 'chalk'
 import {formatAddress} from '../../base/address.ts'
-import {utf8Text} from '../../base/saved-text.ts'
 import {failureJson, toFailure} from '../../cli/framework/error-report.ts'
 import {jsonReply, rawReply} from '../../cli/output/format-reply.ts'
 import {isError} from '../../client/protocol/reply.ts'
@@ -47,7 +47,7 @@ export async function printReply(
   else if (isExact) await out.write(rawReply(reply))
   else {
     await out.write(Buffer.concat([rawReply(reply), Buffer.from('\n')]))
-    if (isInteractive && Buffer.isBuffer(reply) && utf8Text(reply) === null)
+    if (isInteractive && Buffer.isBuffer(reply) && !isUtf8(reply))
       process.stderr.write(`${errorStyle.dim(EXACT_NOTE)}\n`)
   }
   return !isError(reply)
@@ -70,8 +70,8 @@ function errorJson(text: string): object {
 
 /** An object or a list. A number alone stays text: jq would round a long one. */
 function isDocument(bytes: Buffer): boolean {
-  const text = utf8Text(bytes)
-  if (text === null || !/^\s*[[{]/.test(text)) return false
+  const text = bytes.toString()
+  if (!isUtf8(bytes) || !/^\s*[[{]/.test(text)) return false
   try {
     JSON.parse(text)
     return true

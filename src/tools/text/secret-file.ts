@@ -1,29 +1,31 @@
-/**
- * Reads a password or secret from a file: its first line, in any encoding that an editor saves, with surrounding
- * whitespace removed.
- */
+/** Reads a password or secret from a file: its first line, with surrounding whitespace removed. */
 import {readFileSync} from 'node:fs'
-import {SavedBytes, strangeByte, strangeWords, utf8Text} from '../../base/saved-text.ts'
+import {decodeAnyBytes, decodeText, lacksMark, zeroByteError, type Refuse} from '../../disk/text-file.ts'
 import {KvError} from '../../errors.ts'
 import {shellQuote} from './shell-quote.ts'
 
-const LINE_FEED = 0x0a
+const LATER_LINES = /\n.*/s
 
 /** The line must be valid UTF-8: clients send passwords as UTF-8, so no client could give another. Errors: E_USAGE. */
 export function readPasswordLine(file: string): string {
-  const line = firstLine('password', file)
-  const text = utf8Text(line)
-  if (text !== null) return requireText('password', file, text)
-  const {message, hint} = strangeWords({line: 1, byte: strangeByte(line)})
-  throw new KvError('E_USAGE', `The password file ${file} cannot be used: ${message}.`, hint)
+  return firstLine('password', file, (bytes, refuse) => {
+    const text = decodeText(bytes, refuse, LATER_LINES)
+    // In UTF-16, a Greek or Cyrillic password has its first zero byte only at the end of the line.
+    if (/^[^\n]*\n?\0/.test(text)) throw zeroByteError(refuse)
+    return text
+  })
 }
 
 /** Any bytes are accepted, because no user types the secret and all nodes decode it alike. Errors: E_USAGE. */
 export function readSecretLine(file: string): string {
-  return requireText('secret', file, firstLine('secret', file).toString())
+  return firstLine('secret', file, (bytes, refuse) => {
+    // One in 128 random secrets begins like UTF-16. kv 0.9 reads it as that, and all nodes must get the same secret.
+    const mark = lacksMark(bytes) ? (bytes[0] === 0 ? 'feff' : 'fffe') : ''
+    return decodeAnyBytes(Buffer.concat([Buffer.from(mark, 'hex'), bytes]), refuse)
+  })
 }
 
-function firstLine(what: string, file: string): Buffer {
+function firstLine(what: string, file: string, decode: (bytes: Buffer, refuse: Refuse) => string): string {
   let saved: Buffer
   try {
     saved = readFileSync(file)
@@ -35,13 +37,8 @@ function firstLine(what: string, file: string): Buffer {
         : undefined
     throw new KvError('E_USAGE', `The ${what} file ${file} cannot be read (${code}).`, hint)
   }
-  const bytes = new SavedBytes().take(saved, true)
-  const end = bytes.indexOf(LINE_FEED)
-  return end < 0 ? bytes : bytes.subarray(0, end)
-}
-
-function requireText(what: string, file: string, line: string): string {
-  const text = line.trim()
+  const refuse: Refuse = (why, hint) => new KvError('E_USAGE', `The ${what} file ${file} ${why}.`, hint)
+  const text = decode(saved, refuse).replace(LATER_LINES, '').trim()
   if (text === '') throw new KvError('E_USAGE', `The first line of the ${what} file ${file} is empty.`)
   return text
 }

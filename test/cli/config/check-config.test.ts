@@ -55,7 +55,7 @@ const TLS_FLAGS = {'tls-cert': cert, 'tls-key': key, 'tls-ca': ca, 'tls-auth-cli
 const USUAL = {'standalone-port': '6379'}
 
 describe('syntax', () => {
-  test.each(everyNth(3, SAVED_FORMS))('%s, with CRLF and upper case', async (_, save) => {
+  test.each(everyNth(2, SAVED_FORMS))('%s, with CRLF and upper case', async (_, save) => {
     const {given} = await check(
       save("# it's a comment\r\n\r\n  MAXMEMORY\t1GB\r\nMaxmemory-Policy ALLKEYS-LRU\r\nzone 'zoné 1'"),
     )

@@ -23,11 +23,12 @@ function saved(content: string | Buffer): string {
 }
 
 test.each(SAVED_FORMS)('is read in %s', async (_form, save) => {
-  expect(String(await readScript(saved(save(SOURCE))))).toBe(SOURCE)
+  const source = `${SOURCE}-- \ufffd`
+  expect(String(await readScript(saved(save(source))))).toBe(source)
 })
 
 test('is refused with the cause', async () => {
-  await expect(readScript(saved(Buffer.from(SOURCE, 'latin1')))).rejects.toThrow('line 2 is not UTF-8')
+  await expect(readScript(saved(Buffer.from(SOURCE, 'latin1')))).rejects.toThrow('a.lua is not UTF-8 in line 2.')
   await expect(readScript(saved(' '.repeat(3 << 20)))).rejects.toThrow('longer than')
   await expect(readScript(`${saved('')}x`)).rejects.toThrow('cannot be read')
 })
