@@ -15,8 +15,6 @@ import {connectTo} from '../node/live-node.ts'
 import {exportFrom, importInto, newPath, nodeWithDatabases} from '../redis-files/support.ts'
 import {send} from '../released/content.ts'
 import {DOCUMENT_READS, DOCUMENT_WRITES} from '../released/documents.ts'
-import {unpack} from '../released/bundle.ts'
-import {RECEIPTS_FIXTURE} from '../released/receipts.ts'
 import {requestsOf} from '../released/types.ts'
 import {run} from '../support/child.ts'
 import {REPO_ROOT} from '../support/paths.ts'
@@ -121,27 +119,4 @@ test("a migration's verify compares documents by their values, and filters by th
     expect(ofText(other)).not.toEqual(first)
   expect(digestOf('BF.MADD', 'a', 'b')).toEqual(digestOf('BF.MADD', 'b', 'a'))
   expect(digestOf('BF.ADD', 'a')).not.toEqual(digestOf('BF.ADD', 'b'))
-})
-
-test('below feature level 9 no way creates a document or a filter', async () => {
-  const [folder, file, source] = [newPath('level-8'), newPath('dump.rdb'), await nodeWithDatabases()]
-  await send(source.plain, DOCUMENT_WRITES)
-  await exportFrom(source, file)
-  unpack(RECEIPTS_FIXTURE, folder)
-  const old = await nodeWithDatabases({saveFile: `${folder}/kv.save`})
-  const [before] = await send(old.plain, [['DBSIZE']])
-  const requests = [
-    ...requestsOf('JSON.SET k $ 1; BF.ADD k a; JSON.GET k'),
-    ['EVAL', "return redis.call('JSON.MERGE', KEYS[1], '$', '1')", '1', 'k'],
-  ]
-  for (const reply of await send(old.plain, requests)) expect(reply).toContain('needs feature level 9')
-  expect((await send(old.plain, requestsOf('MULTI; SET a 1; JSON.SET k $ 1; EXEC'))).at(-1)).toMatch(/^-EXECABORT/)
-  expect(await send(source.plain, requestsOf(`MIGRATE 127.0.0.1 ${old.plain} small 0 5000`))).toEqual([
-    expect.stringContaining('feature level 9'),
-  ])
-  await expect(importInto(old, file, {isDryRun: true})).rejects.toMatchObject({code: 'E_LEVEL'})
-  const flags = ['--node', `127.0.0.1:${old.address.port}`, '--db', '0', '--replace', '--yes', '--json']
-  const restore = await run(`${REPO_ROOT}bin/kv`, ['restore', (await backUp(source.address.port)).path, ...flags])
-  expect(restore.stdout).toContain('E_LEVEL')
-  expect(await send(old.plain, [['DBSIZE']])).toEqual([before])
 })

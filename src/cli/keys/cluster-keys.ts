@@ -151,8 +151,6 @@ class Reading {
     if (!isError(reply)) return JSON.parse(replyText(reply) ?? '') as Report
     if (/^(TRYAGAIN|LOADING|CLUSTERDOWN)/.test(reply.text)) return null
     const name = formatAddress(connection.address)
-    if (reply.text.includes('unknown subcommand'))
-      throw new ReplyError(`${name} runs an older kv, which cannot sum up its keys.`, 'Upgrade that node first.')
     throw new ReplyError(
       `${name} does not sum up its keys: ${reply.text}`,
       reply.text.startsWith('NOPERM') ? RIGHTS : undefined,

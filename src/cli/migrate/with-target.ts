@@ -4,7 +4,7 @@ import {withCluster, type ConnectFlags} from '../connection/connect.ts'
 import {changeSettings} from '../config/cluster-settings.ts'
 import type {StartOptions} from '../../tools/migrate/start.ts'
 
-/** Errors: those of `work` and of the connection; E_LEVEL. */
+/** Errors: those of `work` and of the connection. */
 export function withTarget<T>(flags: ConnectFlags, work: (target: Target) => Promise<T>): Promise<T> {
   return withCluster(flags, async (link) => {
     const target = await Target.over(link)

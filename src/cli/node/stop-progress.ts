@@ -37,7 +37,6 @@ async function poll({address, access, onWait}: Watched, signal: AbortSignal): Pr
   }
 }
 
-/** The count comes from the cluster's state, so that nodes of every release can be watched. */
 function workLeft(state: ClusterState): string {
   const own = memberById(state, state.self)
   if (!own || own.isDown) return CLOSING

@@ -1,9 +1,5 @@
-/**
- * Whether a cluster can take data: its feature level, its number of databases, and the memory of each node that will
- * hold a copy.
- */
+/** Whether a cluster can take data: its number of databases, and the memory of each node that will hold a copy. */
 import {formatAddress} from '../../base/address.ts'
-import {LEVEL_RDB} from '../../base/feature-level.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {standalonePorts} from '../../client/routing/standalone-ports.ts'
@@ -17,13 +13,6 @@ import type {ClusterLink} from './cluster-link.ts'
 
 /** The most buckets per node that are checked for existing keys. */
 const ASKED_BUCKETS_MAX = 64
-
-/** Errors: E_LEVEL. */
-export function requireLevel({level = 1}: ClusterState, needed = LEVEL_RDB): void {
-  if (level >= needed) return
-  const text = `This needs feature level ${needed}, and the cluster is at ${level}.`
-  throw new KvError('E_LEVEL', text, 'When all nodes run this version, type kv cluster upgrade.')
-}
 
 /**
  * Sends the requests to one node. Returns no replies if the node does not answer; error replies are returned as values.

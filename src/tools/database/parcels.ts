@@ -14,21 +14,18 @@ export interface Parcel {
   readonly name: Buffer
   readonly keys: number
   readonly bytes: number
-  /** Null if the parcel is a single key, which is copied with DUMP. */
+  /** Null if the parcel is one large key, which is copied with DUMP. */
   readonly records: Buffer | null
 }
 
 export class Packer {
   readonly #store: BucketStore
-  readonly #takesRecords: boolean
   readonly #writer = new RecordWriter()
   readonly #deletion = Object.assign(new Change(), {op: OP_DELETE, epoch: 0, seq: 0, time: 0})
   readonly #write = (change: Change): void => this.#writer.write(change)
 
-  /** `takesRecords`: false below LEVEL_SPREAD_RECORDS. */
-  constructor(store: BucketStore, takesRecords: boolean) {
+  constructor(store: BucketStore) {
     this.#store = store
-    this.#takesRecords = takesRecords
   }
 
   *parcels(bucket: number): Generator<Parcel> {
@@ -36,7 +33,7 @@ export class Packer {
     let [name, keys] = [Buffer.alloc(0), 0]
     for (const entry of this.#store.keys(bucket)) {
       const {key, node, type} = entry
-      if (!this.#takesRecords || isLargeKey(entry)) {
+      if (isLargeKey(entry)) {
         yield {name: Buffer.from(key), keys: 1, bytes: type.memoryBytes(node, SIZE_SAMPLES), records: null}
         continue
       }

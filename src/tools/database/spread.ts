@@ -6,11 +6,11 @@
  * each megabyte, which needs little spare memory.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
-import {LEVEL_SPREAD, LEVEL_SPREAD_RECORDS, spreadDatabase, type SpreadPhase} from '../../base/spread.ts'
+import {spreadDatabase, type SpreadPhase} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {KvError} from '../../errors.ts'
 import {unfinishedText} from '../../datalog/rebuild/unfinished-spread.ts'
-import {filledBuckets, requireLevel, spreadKeyCount, syncLogs} from '../cluster/target-room.ts'
+import {filledBuckets, spreadKeyCount, syncLogs} from '../cluster/target-room.ts'
 import {ReplayTarget} from '../replay/target.ts'
 import {ReplayWindow, eachAtMost} from '../replay/window.ts'
 import {Mirror} from './mirror.ts'
@@ -25,7 +25,9 @@ const TURN_BYTES = 256 * 1024
 /** Offline, the old keys are deleted whenever so many bytes are copied. */
 const MOVE_BYTES = 1024 * 1024
 /** Writes pause for about this multiple of the check's duration. The check reads all keys on the same machines. */
-const WAIT_FACTORS = {copy: 1.2, move: 4, keyByKey: 15}
+const WAIT_FACTORS = {copy: 1.2, move: 4}
+/** Deleting a copy by its name costs about as much as listing this many keys of the cluster port. */
+const DROP_COST_KEYS = 15
 
 export type SpreadStep = 'read' | 'check' | 'copy' | 'move' | 'undo'
 
@@ -45,7 +47,7 @@ export interface SpreadResult {
 }
 
 /**
- * Errors: E_LEVEL, E_NOT_FOUND, E_TARGET, E_REFUSED before anything changes; E_PARTIAL or E_INTERRUPTED after; those of
+ * Errors: E_NOT_FOUND, E_TARGET, E_REFUSED before anything changes; E_PARTIAL or E_INTERRUPTED after; those of
  * the connection.
  */
 export function spread(options: SpreadOptions): Promise<SpreadResult> {
@@ -60,7 +62,6 @@ export function abortSpread(options: SpreadOptions): Promise<void> {
 async function withRun<T>(options: SpreadOptions, work: (run: Run) => Promise<T>): Promise<T> {
   const {link, database, signal} = options
   const state = await link.state()
-  requireLevel(state, LEVEL_SPREAD)
   const other = spreadDatabase(state) ?? database
   if (other !== database) {
     const text = `Database ${other} is spread already, and a cluster can have only one spread database.`
@@ -81,7 +82,6 @@ class Run {
   readonly #old: OldKeys
   readonly #mirror: Mirror
   readonly #check: SpreadCheck
-  readonly #takesRecords: boolean
   #phase: SpreadPhase | 'none'
   #done = 0
   #closedMs = 0
@@ -92,7 +92,6 @@ class Run {
     this.#old = old
     this.#mirror = mirror
     this.#check = new SpreadCheck(options, state, old, mirror)
-    this.#takesRecords = state.level! >= LEVEL_SPREAD_RECORDS
     this.#phase = state.spread?.phase ?? 'none'
   }
 
@@ -116,7 +115,7 @@ class Run {
     await this.#catchUp(total)
     await this.#check.names(databases)
     const keys = await this.#check.sizes((done) => onProgress('check', done, total))
-    const factor = WAIT_FACTORS[!this.#takesRecords ? 'keyByKey' : isOffline ? 'move' : 'copy']
+    const factor = WAIT_FACTORS[isOffline ? 'move' : 'copy']
     if (keys > 0) await confirm(keys, factor * (performance.now() - beganMs))
     await this.#catchUp(total)
   }
@@ -170,7 +169,7 @@ class Run {
   }
 
   async *#parcels(): AsyncGenerator<Parcel> {
-    const packer = new Packer(this.#mirror.store, this.#takesRecords)
+    const packer = new Packer(this.#mirror.store)
     for await (const bucket of this.#mirror.each()) {
       for (const parcel of packer.parcels(bucket)) {
         if (this.#options.signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
@@ -259,7 +258,7 @@ class Run {
     const old = this.#old
     const [oldKeys, portKeys] = await Promise.all([old.count(), spreadKeyCount(this.#state, link)])
     const count = (keys: number): void => onProgress('undo', (this.#done += keys), Math.min(oldKeys, portKeys))
-    if (this.#takesRecords && portKeys < WAIT_FACTORS.keyByKey * oldKeys)
+    if (portKeys < DROP_COST_KEYS * oldKeys)
       return eachAtMost(WORKERS, [...(await filledBuckets(link))], (bucket) => old.dropCopiesIn(bucket).then(count))
     for await (const names of old.pages()) {
       await eachAtMost(WORKERS, names, (name) => old.dropCopy(name))

@@ -10,7 +10,6 @@ import {Router} from '../../client/routing/router.ts'
 import {KvError} from '../../errors.ts'
 import {isActive, type FollowState, type Migration} from '../../protocol/migration.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
-import {requireLevel} from '../cluster/target-room.ts'
 import {isTemporary} from '../../client/routing/retry.ts'
 import type {Address} from '../../base/address.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
@@ -46,11 +45,9 @@ export class Target {
     this.#nodes = Router.forTool(seeds, {...link.access, connectTimeoutMs: STATE_MS, replyTimeoutMs: STATE_MS})
   }
 
-  /** The caller must `close` the target. Errors: those of the connection; E_LEVEL. */
+  /** The caller must `close` the target. Errors: those of the connection. */
   static async over(link: ClusterLink): Promise<Target> {
-    const state = await link.state()
-    requireLevel(state)
-    const target = new Target(link, state)
+    const target = new Target(link, await link.state())
     await target.client.refresh().catch(() => undefined)
     return target
   }

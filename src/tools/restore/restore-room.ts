@@ -15,7 +15,6 @@ import {formatBytes} from '../text/units.ts'
 import {roomsFor, type Room} from '../cluster/target-room.ts'
 import type {TargetOptions} from './restore-target.ts'
 
-const LEVEL_CACHE_EXCESS = 9
 const NEARLY_FULL = 0.9
 /**
  * A bucket is placed by its size if it has at least this share of all data, and HEAVY_FACTOR times the average size of
@@ -82,9 +81,7 @@ interface Leeway {
 /** True if every node evicts keys at its limit, or will with this policy of the file. */
 export async function evictsAtLimit({link}: TargetOptions, filePolicy?: string): Promise<boolean> {
   const rooms = await roomsFor(await link.state(), link, new Float64Array(BUCKET_COUNT))
-  const evicts = ({policy, member}: Room): boolean =>
-    policy !== '' && (filePolicy ?? policy) !== 'noeviction' && (member.level ?? 0) >= LEVEL_CACHE_EXCESS
-  return rooms.every(evicts)
+  return rooms.every(({policy}) => policy !== '' && (filePolicy ?? policy) !== 'noeviction')
 }
 
 /** Returns the first node that would exceed its limit with `bytes` more, given by bucket. */

@@ -11,9 +11,9 @@ import {ReplayTarget} from '../replay/target.ts'
 import {ReplayWindow} from '../replay/window.ts'
 import {KvError} from '../../errors.ts'
 import {keyOfBucket} from '../../protocol/migration.ts'
-import {LEVEL_RESTORE, type Restore, type RestoreOutlook} from '../../protocol/restore.ts'
+import type {Restore, RestoreOutlook} from '../../protocol/restore.ts'
 import {isPassing, newId} from '../migrate/target.ts'
-import {requireLevel, spreadKeyCount} from '../cluster/target-room.ts'
+import {spreadKeyCount} from '../cluster/target-room.ts'
 import type {UndoStep} from '../../protocol/undo.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
@@ -47,11 +47,10 @@ export class RestoreTarget {
     this.keys = keys
   }
 
-  /** Runs `work`, and closes the connections. Errors: also E_LEVEL, E_TARGET. */
+  /** Runs `work`, and closes the connections. Errors: also E_TARGET. */
   static async with<T>(options: TargetOptions, work: (target: RestoreTarget) => Promise<T>): Promise<T> {
     const {link, timeoutMs, signal} = options
     const state = await link.state()
-    requireLevel(state, LEVEL_RESTORE)
     const others = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
     const keys = await ReplayTarget.connect([link.address, ...others], {
       access: link.access,

@@ -21,15 +21,13 @@ import {restoreInWords, type Restore, type RestoreOutlook} from '../../protocol/
 import {shortRanges} from '../text/ranges.ts'
 import {counted} from '../text/units.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
-import {requireDatabases, syncLogs, requireLevel} from '../cluster/target-room.ts'
+import {requireDatabases, syncLogs} from '../cluster/target-room.ts'
 import {tagUsersOf} from '../../base/keys/key-owner.ts'
 import {ownersIn} from '../../record/catalog.ts'
 import {catalogOf, checkCatalog, databaseRemarks} from './restore-catalog.ts'
 import {evictsAtLimit, lackOfRoom, placeLargeBuckets, tooSmall, untilAtRest} from './restore-room.ts'
 import {withRestoreSource, type RestoreSource, type SourceChoice} from './restore-source.ts'
 import {RestoreTarget, type TargetOptions} from './restore-target.ts'
-import {LEVEL_MODULE_TYPES} from '../../base/feature-level.ts'
-import {isModuleType} from '../../base/modules.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 
 /** Replies are read each time this many bytes were sent, so that nodes work while the next requests are built. */
@@ -70,7 +68,7 @@ export interface RestoreResult {
 }
 
 /**
- * Errors: E_USAGE, E_LEVEL, E_TARGET, E_RESTORE, E_INTERRUPTED, and those of the files and the connection. Each says
+ * Errors: E_USAGE, E_TARGET, E_RESTORE, E_INTERRUPTED, and those of the files and the connection. Each says
  * what is left in the cluster.
  */
 export function restore(options: RestoreOptions): Promise<RestoreResult> {
@@ -158,7 +156,6 @@ class Run {
     const {into, isWriting: isResumed} = this.#restore
     const outlook = into ? null : await checkCatalog(target, source, options.allowsOpen)
     const measures = await this.#content.measure((share) => options.onProgress('read', share, 1))
-    if ([...measures.types].some(isModuleType)) requireLevel(target.state, LEVEL_MODULE_TYPES)
     const remarks = [...source.remarks, ...(into ? [] : await databaseRemarks(target, options.link, source, measures))]
     if (!isResumed) remarks.push(...(await this.#makeRoom(measures)))
     const [keys, memoryBytes] = [sum(measures.keys), sum(measures.bytes)]

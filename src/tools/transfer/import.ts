@@ -8,9 +8,7 @@ import {counted} from '../text/units.ts'
 import {KeySender} from './key-sender.ts'
 import {importMode} from './load-mode.ts'
 import {KeySizes} from './key-sizes.ts'
-import {requireDatabases, requireLevel, requireRoom} from '../cluster/target-room.ts'
-import {LEVEL_MODULE_TYPES} from '../../base/feature-level.ts'
-import {isModuleType} from '../../base/modules.ts'
+import {requireDatabases, requireRoom} from '../cluster/target-room.ts'
 import type {Findings} from '../../redis-files/findings.ts'
 import type {KeyOptions} from '../../redis-files/key-reader.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
@@ -47,13 +45,12 @@ interface Checked {
 }
 
 /**
- * Errors: those of `RedisData` and of the connection; E_LEVEL, E_TARGET, E_UNSUPPORTED before anything is written;
+ * Errors: those of `RedisData` and of the connection; E_TARGET, E_UNSUPPORTED before anything is written;
  * E_PARTIAL or E_INTERRUPTED after.
  */
 export async function importFiles(options: ImportOptions): Promise<ImportResult> {
   const {link, signal, isOfCluster} = options
   const state = await link.state()
-  requireLevel(state)
   requireSettled(state)
   const files: RedisData[] = []
   try {
@@ -62,7 +59,6 @@ export async function importFiles(options: ImportOptions): Promise<ImportResult>
     const sizes = new KeySizes()
     const checked = await check(files, naming, sizes, options)
     const findings = checked.map((one) => one.findings)
-    if (findings.some(({types}) => Object.keys(types).some(isModuleType))) requireLevel(state, LEVEL_MODULE_TYPES)
     await requireDatabases(state, link, Math.max(...findings.map(({databases}) => databases.length)))
     await requireRoom(state, link, sizes.bytes)
     const kept = options.isDryRun ? {kept: 0, keptLibraries: 0, evicted: 0} : await write(checked, naming, options)
