@@ -10,8 +10,6 @@ import type {ReplayTarget} from '../replay/target.ts'
 import type {Parcel} from './parcels.ts'
 
 const PAGE_KEYS = 2_000
-/** Requests that are in flight at a time. */
-export const WORKERS = 64
 
 /** The methods throw the errors of `ReplayTarget.call`. Names are passed and returned without the prefix. */
 export class OldKeys {

@@ -6,7 +6,7 @@ import {KvError} from '../../errors.ts'
 import {keyInWords} from '../../redis-files/findings.ts'
 import {BucketTable, addressOf, type ClusterState} from '../cluster/cluster-state.ts'
 import {databaseCounts, filledBuckets, roomsFor} from '../cluster/target-room.ts'
-import {ReplayWindow} from '../replay/window.ts'
+import {sendAll} from '../cluster/bulk-writer.ts'
 import {formatBytes} from '../text/units.ts'
 import {SIZE_SAMPLES} from './parcels.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
@@ -59,16 +59,12 @@ export class SpreadCheck {
   async names(databases: number): Promise<void> {
     const mirror = this.#mirror
     const filled = await filledBuckets(this.#options.link)
-    const window = new ReplayWindow(0)
-    for await (const bucket of mirror.each(
-      [...mirror.buckets].filter((one) => filled.has(one) || mirror.doubtful.has(one)),
-    )) {
+    const buckets = [...mirror.buckets].filter((one) => filled.has(one) || mirror.doubtful.has(one))
+    await sendAll(mirror.each(buckets), (bucket) => {
       const names = Array.from(mirror.store.keys(bucket, true), ({key}) => Buffer.from(key))
       for (const name of names) this.#requireFreeName(name, databases)
-      if (window.isClosed(0)) await window.admit(0)
-      if (filled.has(bucket)) window.begin(0, this.#requireNoTwin(names))
-    }
-    await window.drain()
+      return this.#requireNoTwin(filled.has(bucket) ? names : [])
+    })
   }
 
   /** Returns the number of keys. */

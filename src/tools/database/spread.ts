@@ -5,23 +5,22 @@
  * Old keys are deleted only when their copies are on the disks. Online that is once, at the end; offline it is after
  * each megabyte, which needs little spare memory.
  */
-import {setImmediate as nextTurn} from 'node:timers/promises'
 import {spreadDatabase, type SpreadPhase} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {KvError} from '../../errors.ts'
 import {unfinishedText} from '../../datalog/rebuild/unfinished-spread.ts'
 import {filledBuckets, spreadKeyCount, syncLogs} from '../cluster/target-room.ts'
 import {ReplayTarget} from '../replay/target.ts'
-import {ReplayWindow, eachAtMost} from '../replay/window.ts'
+import {sendAll} from '../cluster/bulk-writer.ts'
 import {Mirror} from './mirror.ts'
-import {OldKeys, WORKERS} from './old-keys.ts'
+import {OldKeys} from './old-keys.ts'
 import {Packer, namesIn, type Parcel} from './parcels.ts'
 import {SpreadCheck, type Checked} from './spread-check.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 
 const SYNC_MS = 60_000
-/** Replies are read each time this many bytes were sent, so that nodes work while the next requests are built. */
-const TURN_BYTES = 256 * 1024
+/** The limit for requests that move or delete keys. */
+const FEW = {atOnce: 64}
 /** Offline, the old keys are deleted whenever so many bytes are copied. */
 const MOVE_BYTES = 1024 * 1024
 /** Writes pause for about this multiple of the check's duration. The check reads all keys on the same machines. */
@@ -179,22 +178,9 @@ class Run {
   }
 
   async #copy(total: number): Promise<void> {
-    const window = new ReplayWindow(0)
     const count = (keys: number): void => this.#options.onProgress('copy', (this.#done += keys), total)
-    let turnBytes = 0
-    try {
-      for await (const parcel of this.#parcels()) {
-        const {bytes, keys} = parcel
-        if (window.isClosed(bytes)) await window.admit(bytes)
-        window.begin(
-          bytes,
-          this.#old.copy(parcel).then(() => count(keys)),
-        )
-        if ((turnBytes += bytes) > TURN_BYTES) turnBytes = await nextTurn(0)
-      }
-    } finally {
-      await window.drain()
-    }
+    const copy = (parcel: Parcel): Promise<void> => this.#old.copy(parcel).then(() => count(parcel.keys))
+    await sendAll(this.#parcels(), copy, {bytesOf: ({bytes}) => bytes})
     await this.#sync(total)
   }
 
@@ -219,17 +205,17 @@ class Run {
 
   async #moveParcels(parcels: readonly Parcel[], refusals: ReplyError[], total: number): Promise<void> {
     const copied: Parcel[] = []
-    await eachAtMost(WORKERS, parcels, (parcel) =>
+    const copy = (parcel: Parcel): Promise<void> =>
       this.#old.copy(parcel).then(
         () => void copied.push(parcel),
         (error: unknown) => {
           if (!(error instanceof ReplyError && error.word === 'OOM')) throw error
           refusals[0] = error
         },
-      ),
-    )
+      )
+    await sendAll(parcels, copy, FEW)
     await this.#sync(copied.length)
-    await eachAtMost(WORKERS, copied, (parcel) => this.#old.drop(namesIn(parcel)))
+    await sendAll(copied, (parcel) => this.#old.drop(namesIn(parcel)), FEW)
     this.#done = copied.reduce((sum, {keys}) => sum + keys, this.#done)
     this.#options.onProgress('move', this.#done, total)
   }
@@ -259,9 +245,9 @@ class Run {
     const [oldKeys, portKeys] = await Promise.all([old.count(), spreadKeyCount(this.#state, link)])
     const count = (keys: number): void => onProgress('undo', (this.#done += keys), Math.min(oldKeys, portKeys))
     if (portKeys < DROP_COST_KEYS * oldKeys)
-      return eachAtMost(WORKERS, [...(await filledBuckets(link))], (bucket) => old.dropCopiesIn(bucket).then(count))
+      return sendAll(await filledBuckets(link), (bucket) => old.dropCopiesIn(bucket).then(count), FEW)
     for await (const names of old.pages()) {
-      await eachAtMost(WORKERS, names, (name) => old.dropCopy(name))
+      await sendAll(names, (name) => old.dropCopy(name), FEW)
       count(names.length)
     }
   }

@@ -9,19 +9,15 @@ import {isError, isList, replyText, type Reply} from '../../client/protocol/repl
 import {KvError} from '../../errors.ts'
 import {MARK_ANY, keyOfBucket} from '../../protocol/migration.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
-import {eachAtMost} from '../replay/window.ts'
+import {argumentsOf, sendAll} from '../cluster/bulk-writer.ts'
 import {isPassing, type Target} from './target.ts'
 import {backoffMs} from '../../client/routing/retry.ts'
-import type {Argument} from '../../client/protocol/encoder.ts'
 
 /** In place of a database's tag: keys have their stored names. */
 export const NO_TAG = -1
 const BACKOFF = {baseMs: 10, jitter: 0}
 const RETRY_MS_MAX = 500
-/** No argument is larger. */
-const PIECE_BYTES = 256 * 1024 * 1024
-/** Requests under way at a time. */
-const WINDOW = 1024
+const WINDOW = {atOnce: 1024}
 /** After a round with more lanes than this, only small buffers are reused. */
 const SPARE_LANES = 16
 const SPARE_BYTES = 4096
@@ -97,11 +93,12 @@ export class Lanes {
     const batches = Array.from(this.#gathering, ([bucket, {out}]) => ({bucket, to: markOf(bucket), out}))
     this.#gathering = new Map()
     await this.#round
-    this.#round = eachAtMost(WINDOW, batches, async ({bucket, to, out}) => {
+    const advance = async ({bucket, to, out}: (typeof batches)[number]): Promise<void> => {
       await this.#advance(bucket, this.marks.get(bucket)!, to, out.buf.subarray(0, out.pos))
       out.clear()
       if (batches.length <= SPARE_LANES || out.buf.length <= SPARE_BYTES) this.#spare.push(out)
-    }).then(then)
+    }
+    this.#round = sendAll(batches, advance, WINDOW).then(then)
     // A failure surfaces when the next `send` or `drain` awaits the round.
     this.#round.catch(() => undefined)
   }
@@ -114,7 +111,7 @@ export class Lanes {
   /** Empties the buckets, whatever they have. Errors: as `drain`. */
   clear(buckets: readonly number[], mark: string): Promise<void> {
     const {out} = new Lane().add(['KVCLEAR'])
-    return eachAtMost(WINDOW, buckets, (bucket) => this.#advance(bucket, MARK_ANY, mark, out.buf.subarray(0, out.pos)))
+    return sendAll(buckets, (bucket) => this.#advance(bucket, MARK_ANY, mark, out.buf.subarray(0, out.pos)), WINDOW)
   }
 
   /**
@@ -123,11 +120,7 @@ export class Lanes {
    */
   async readMarks(buckets: readonly number[]): Promise<Map<number, string>> {
     const marks = new Map<number, string>()
-    await eachAtMost(
-      WINDOW,
-      buckets,
-      async (bucket) => void marks.set(bucket, replyText(await this.#call(bucket, '?', '?'))!),
-    )
+    await sendAll(buckets, async (bucket) => marks.set(bucket, replyText(await this.#call(bucket, '?', '?'))!), WINDOW)
     return marks
   }
 
@@ -148,8 +141,7 @@ export class Lanes {
   async #call(bucket: number, from: string, to: string, commands: Buffer = NOTHING): Promise<Reply> {
     const {target, follower, signal, onProblem} = this.#options
     const key = keyOfBucket(bucket)
-    const args: Argument[] = ['KVAPPLY', key, follower, from, to]
-    for (let at = 0; at < commands.length; at += PIECE_BYTES) args.push(commands.subarray(at, at + PIECE_BYTES))
+    const args = ['KVAPPLY', key, follower, from, to, ...argumentsOf(commands)]
     for (let failures = 0; ; failures++) {
       signal?.throwIfAborted()
       try {

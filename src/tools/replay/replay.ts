@@ -17,7 +17,7 @@ import {countKey, differenceOf, weightOf, writeKey} from './key.ts'
 import type {Written} from '../../core/storage/types/foreign.ts'
 import {claimDatabases, refuseMisplacing} from './placement.ts'
 import {readProgress, removeProgress, statePath, writeProgress} from './resume-state.ts'
-import {ReplayWindow} from './window.ts'
+import {sendAll} from '../cluster/bulk-writer.ts'
 import type {BucketStore, RebuiltKey} from '../../datalog/rebuild/bucket-store.ts'
 import type {Named, ReplayReport} from './result.ts'
 import type {ReplayIdentity, ReplayProgress} from './resume-state.ts'
@@ -250,13 +250,19 @@ class Run {
     skipped: ReadonlySet<number> = new Set(),
     onDone: (partition: number) => Promise<void> = async () => undefined,
   ): Promise<void> {
-    const window = new ReplayWindow(phase === 'write' ? this.#options.rate : 0)
-    let done = 0
+    const [rate, startMs] = [phase === 'write' ? this.#options.rate : 0, performance.now()]
+    let [done, keys] = [0, 0]
+    const send = (entry: RebuiltKey): Promise<void> => {
+      keys++
+      this.#tell(phase, done)
+      return work(entry)
+    }
+    const delayMs = (): number => (rate === 0 ? 0 : startMs + (keys * 1_000) / rate - performance.now())
     for (const partition of this.#partitions) {
       const {from} = bucketsOf(partition)
       if (!skipped.has(from)) {
         const store = await this.#rebuilt.load(partition)
-        await this.#walkPartition(window, store, partition, work, () => this.#tell(phase, done))
+        await sendAll(this.#keysIn(store, partition), send, {bytesOf: weightOf, delayMs})
         await onDone(partition)
       }
       done += this.#rebuilt.records(partition)
@@ -264,31 +270,16 @@ class Run {
     }
   }
 
-  async #walkPartition(
-    window: ReplayWindow,
-    store: BucketStore,
-    partition: number,
-    work: (entry: RebuiltKey) => Promise<void>,
-    tell: () => void,
-  ): Promise<void> {
+  *#keysIn(store: BucketStore, partition: number): Generator<RebuiltKey> {
     const {signal, matches, identity} = this.#options
     const {from, to} = bucketsOf(partition)
     for (let bucket = from; bucket < to; bucket++) {
       for (const entry of keysOf(store, bucket, this.#rebuilt, identity.db)) {
         if (matches && !matches(entry.key)) continue
-        const weight = weightOf(entry)
-        if (signal.aborted) {
-          await window.drain()
-          throw new KvError('E_INTERRUPTED', 'Interrupted.')
-        }
-        if (window.isClosed(weight)) {
-          tell()
-          await window.admit(weight)
-        }
-        window.begin(weight, work(entry))
+        if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+        yield entry
       }
     }
-    await window.drain()
   }
 
   #tell(phase: ReplaySteps['phase'], done: number): void {

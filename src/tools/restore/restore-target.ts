@@ -8,7 +8,7 @@ import {SPREAD_TAG} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'
 import {ReplayTarget} from '../replay/target.ts'
-import {ReplayWindow} from '../replay/window.ts'
+import {argumentsOf, sendAll} from '../cluster/bulk-writer.ts'
 import {KvError} from '../../errors.ts'
 import {keyOfBucket} from '../../protocol/migration.ts'
 import type {Restore, RestoreOutlook} from '../../protocol/restore.ts'
@@ -21,8 +21,6 @@ import type {ClusterLink} from '../cluster/cluster-link.ts'
 import type {StoredIndex} from '../../base/search/stored-index.ts'
 
 const RETRY_MS = 100
-/** No argument is larger. */
-const PIECE_BYTES = 256 * 1024 * 1024
 
 export interface TargetOptions {
   readonly link: ClusterLink
@@ -102,34 +100,20 @@ export class RestoreTarget {
   /** By bucket. */
   async digests(buckets: readonly number[]): Promise<Map<number, string>> {
     const digests = new Map<number, string>()
-    await this.#each(
-      buckets,
-      async (bucket) => void digests.set(bucket, replyText(await this.#fill(bucket, 'DIGEST'))!),
-    )
+    await sendAll(buckets, async (bucket) => digests.set(bucket, replyText(await this.#fill(bucket, 'DIGEST'))!))
     return digests
   }
 
   clear(buckets: readonly number[]): Promise<void> {
-    return this.#each(buckets, async (bucket) => void (await this.#fill(bucket, 'CLEAR')))
+    return sendAll(buckets, (bucket) => this.#fill(bucket, 'CLEAR'))
   }
 
   async load(bucket: number, records: Buffer): Promise<void> {
-    const pieces: Buffer[] = []
-    for (let at = 0; at < records.length; at += PIECE_BYTES) pieces.push(records.subarray(at, at + PIECE_BYTES))
-    await this.#fill(bucket, 'LOAD', ...pieces)
+    await this.#fill(bucket, 'LOAD', ...argumentsOf(records))
   }
 
   get #revision(): string {
     return String(this.restore?.revision ?? 0)
-  }
-
-  async #each(buckets: readonly number[], work: (bucket: number) => Promise<void>): Promise<void> {
-    const window = new ReplayWindow(0)
-    for (const bucket of buckets) {
-      if (window.isClosed(0)) await window.admit(0)
-      window.begin(0, work(bucket))
-    }
-    await window.drain()
   }
 
   async #fill(bucket: number, ...args: (string | number | Buffer)[]): Promise<Reply> {

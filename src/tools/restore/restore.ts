@@ -9,11 +9,10 @@
  * the source, so this process keeps no state. Another run with the same source takes the restore over, compares the
  * checksum of each bucket, and writes those that differ.
  */
-import {setImmediate as nextTurn} from 'node:timers/promises'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {SPREAD_TAG, bucketsOfTag, tagOfDatabase} from '../../base/spread.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {ReplayWindow} from '../replay/window.ts'
+import {sendAll} from '../cluster/bulk-writer.ts'
 import {EMPTY_DIGEST, RestoreContent, type Measures} from '../../datalog/restore/restore-content.ts'
 import {KvError} from '../../errors.ts'
 import {STDIN} from '../../redis-files/file-bytes.ts'
@@ -29,9 +28,6 @@ import {evictsAtLimit, lackOfRoom, placeLargeBuckets, tooSmall, untilAtRest} fro
 import {withRestoreSource, type RestoreSource, type SourceChoice} from './restore-source.ts'
 import {RestoreTarget, type TargetOptions} from './restore-target.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
-
-/** Replies are read each time this many bytes were sent, so that nodes work while the next requests are built. */
-const TURN_BYTES = 256 * 1024
 
 export interface RestoreOptions extends SourceChoice, TargetOptions {
   /** The database that gets the keys of `database`. Default: the one with the same number. */
@@ -229,23 +225,19 @@ class Run {
   }
 
   async #write({keys}: Measures, buckets: readonly number[]): Promise<void> {
-    const window = new ReplayWindow(0)
     const total = sum(keys)
     let done = total - sum(buckets.map((bucket) => keys[bucket]!))
     let last = {bucket: -1, sent: Promise.resolve()}
-    let turnBytes = 0
-    for await (const {bucket, records, keys: count} of this.#content.requests(buckets)) {
-      if (window.isClosed(records.length)) await window.admit(records.length)
+    const send = ({bucket, records, keys: count}: {bucket: number; records: Buffer; keys: number}): Promise<void> => {
       // One request of a bucket at a time: a repeated one must not overtake the next.
       const sent = (bucket === last.bucket ? last.sent : Promise.resolve()).then(async () => {
         await this.#target.load(bucket, records)
         this.#options.onProgress('write', (done += count), total)
       })
       last = {bucket, sent}
-      window.begin(records.length, sent)
-      if ((turnBytes += records.length) > TURN_BYTES) turnBytes = await nextTurn(0)
+      return sent
     }
-    await window.drain()
+    await sendAll(this.#content.requests(buckets), send, {bytesOf: ({records}) => records.length})
   }
 
   async #verify({digests}: Measures): Promise<void> {

@@ -5,6 +5,7 @@
  */
 import {Change, RecordCursor, RecordWriter, walkSealed} from '../../record/codec.ts'
 import {OP_DELETE, OP_SET} from '../../record/op.ts'
+import {sendAll} from '../cluster/bulk-writer.ts'
 import {REQUEST_BYTES, REQUEST_CHANGES} from './key-sizes.ts'
 import {LargeKey} from './large-key.ts'
 import type {LoadMode} from './load-mode.ts'
@@ -76,15 +77,15 @@ export class KeySender implements KeySink {
     const requests = this.#takeRequests(isLast || this.#current !== null)
     await this.#sending
     this.#large = this.#large.filter(({isDone}) => !isDone)
-    const small = requests.map(async ({key, records, keys}) => {
+    const small = requests.map(({key, records, keys}) => async () => {
       const kept = await this.#target.call(this.#mode.load(key, records), key)
       this.#count(keys, Number(kept))
     })
-    const large = this.#large.map(async (key) => {
-      await key.send()
-      if (key.isDone) this.#count(1, Number(key.isKept))
+    const large = this.#large.map((key) => {
+      const send = key.takePending()
+      return () => send().then(() => key.isDone && this.#count(1, Number(key.isKept)))
     })
-    this.#sending = Promise.allSettled([...small, ...large]).then(() => Promise.all([...small, ...large]))
+    this.#sending = sendAll([...small, ...large], (send) => send(), {atOnce: Infinity})
     // A failure surfaces when this promise is awaited, before the next send.
     this.#sending.catch(() => undefined)
   }

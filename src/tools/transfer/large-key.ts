@@ -103,10 +103,13 @@ export class LargeKey {
     return this.#target.call(args, this.#name)
   }
 
-  /** Sends the pending requests, in order. Errors: as `ReplayTarget.call`. */
-  async send(): Promise<void> {
-    const [requests, isLast] = [this.#requests.splice(0), this.#isComplete]
+  /** Takes the pending requests, and returns the function that sends them in order. Errors: as `ReplayTarget.call`. */
+  takePending(): () => Promise<void> {
     this.pendingBytes = 0
+    return this.#send.bind(this, this.#requests.splice(0), this.#isComplete)
+  }
+
+  async #send(requests: readonly Buffer[], isLast: boolean): Promise<void> {
     if (!this.#hasBegun) this.isKept = !this.#mode.replaces && (await this.#call('EXISTS', this.#name)) === 1
     this.#hasBegun = true
     for (const records of this.isKept ? [] : requests) await this.#call('KVLOAD', this.#aside, 'REPLACE', records)
