@@ -2,7 +2,6 @@
  * Collects all problems of a cluster, from one node's view of it and from every node's own report. It checks once, or
  * until there are none.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {disagreements, lacksNotes} from './cluster-check.ts'
 import {askMembers} from '../../tools/cluster/witnesses.ts'
 import {byCause, rootCauses} from './root-cause.ts'
@@ -13,6 +12,7 @@ import {askLosses} from '../cluster/room.ts'
 import {askSettings} from '../config/cluster-settings.ts'
 import {problemsFor, withAccess} from '../connection/cluster-flags.ts'
 import {Progress} from '../output/progress.ts'
+import {retry} from '../../tools/cluster/retry.ts'
 import {untilInterrupted, untilState} from '../../tools/cluster/wait.ts'
 import {KvError} from '../../errors.ts'
 import {StillReading, type ClusterLink} from '../../tools/cluster/cluster-link.ts'
@@ -122,22 +122,13 @@ function countText(problems: readonly Problem[]): string {
  * Retries `ask` while the node is starting or loading its data. Until then the node does not know its cluster, and a
  * health check should not report that no node is there.
  */
-export async function onceUp<T>(ask: () => Promise<T>, readingMs = READING_MS): Promise<T> {
+export function onceUp<T>(ask: () => Promise<T>, readingMs = READING_MS): Promise<T> {
   const beganMs = performance.now()
   const progress = new Progress()
-  try {
-    for (;;) {
-      try {
-        return await ask()
-      } catch (error) {
-        if (!(error instanceof KvError) || error.code !== 'E_CONNECT') throw error
-        const isReading = error instanceof StillReading
-        if (performance.now() - beganMs > (isReading ? readingMs : Math.min(START_MS, readingMs))) throw error
-        if (isReading) progress.update(() => error.message)
-      }
-      await sleep(START_POLL_MS)
-    }
-  } finally {
-    progress.done()
+  const canRetry = (error: unknown): boolean => {
+    if (!(error instanceof KvError) || error.code !== 'E_CONNECT') return false
+    if (error instanceof StillReading) progress.update(() => error.message)
+    return error instanceof StillReading || performance.now() - beganMs <= START_MS
   }
+  return retry(ask, {canRetry, timeoutMs: readingMs, pauseMsMax: START_POLL_MS}).finally(() => progress.done())
 }

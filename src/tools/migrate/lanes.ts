@@ -3,7 +3,6 @@
  * and leave in *rounds*: one request for each bucket, from its last mark to a new one. While a round is under way the
  * next one gathers.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
@@ -11,11 +10,10 @@ import {MARK_ANY, keyOfBucket} from '../../protocol/migration.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {argumentsOf, sendAll} from '../cluster/bulk-writer.ts'
 import {isPassing, type Target} from './target.ts'
-import {backoffMs} from '../../client/routing/retry.ts'
+import {retry} from '../cluster/retry.ts'
 
 /** In place of a database's tag: keys have their stored names. */
 export const NO_TAG = -1
-const BACKOFF = {baseMs: 10, jitter: 0}
 const RETRY_MS_MAX = 500
 const WINDOW = {atOnce: 1024}
 /** After a round with more lanes than this, only small buffers are reused. */
@@ -138,24 +136,25 @@ export class Lanes {
   }
 
   /** KVAPPLY is idempotent, so it is retried through a failover. */
-  async #call(bucket: number, from: string, to: string, commands: Buffer = NOTHING): Promise<Reply> {
+  #call(bucket: number, from: string, to: string, commands: Buffer = NOTHING): Promise<Reply> {
     const {target, follower, signal, onProblem} = this.#options
     const key = keyOfBucket(bucket)
     const args = ['KVAPPLY', key, follower, from, to, ...argumentsOf(commands)]
-    for (let failures = 0; ; failures++) {
+    let hasFailed = false
+    const attempt = async (): Promise<Reply> => {
       signal?.throwIfAborted()
-      try {
-        const reply = await target.client.send(args, key)
-        if (isError(reply)) throw errorOf(reply.text)
-        if (failures > 0) onProblem?.('')
-        return reply
-      } catch (error) {
-        if (!isPassing(error)) throw error
-        onProblem?.(`kv: ${error.message}`)
-      }
-      target.client.refreshSoon()
-      await sleep(backoffMs(BACKOFF, failures, RETRY_MS_MAX))
+      const reply = await target.client.send(args, key)
+      if (isError(reply)) throw errorOf(reply.text)
+      if (hasFailed) onProblem?.('')
+      return reply
     }
+    const canRetry = (error: unknown): boolean => {
+      if (!isPassing(error) || error === signal?.reason) return false
+      onProblem?.(`kv: ${error.message}`)
+      target.client.refreshSoon()
+      return (hasFailed = true)
+    }
+    return retry(attempt, {canRetry, timeoutMs: Infinity, pauseMsMax: RETRY_MS_MAX})
   }
 }
 

@@ -3,20 +3,19 @@
  * `Target.change`.
  */
 import {randomBytes} from 'node:crypto'
-import {setTimeout as sleep} from 'node:timers/promises'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {Router} from '../../client/routing/router.ts'
 import {KvError} from '../../errors.ts'
 import {isActive, type FollowState, type Migration} from '../../protocol/migration.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
+import {retry} from '../cluster/retry.ts'
 import {isTemporary} from '../../client/routing/retry.ts'
 import type {Address} from '../../base/address.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 
-/** A change is retried for this long, enough to outlast a failover of kv. */
-const CHANGE_MS = 30_000
-const RETRY_MS = 20
+/** A change is retried for long enough to outlast a failover of kv. The pauses are short, because a cutover waits. */
+const CHANGE_RETRIES = {canRetry: isPassing, timeoutMs: 30_000, pauseMsMax: 20}
 /** A node that takes longer to report its state counts as silent. */
 const STATE_MS = 1_000
 
@@ -92,27 +91,21 @@ export class Target {
    * migration first, `plan` is called again. Returns the resulting migration. `tags`: the databases' tags. Errors:
    * those of `plan` and of the link. After an error of the link the change may still happen.
    */
-  async change(
+  change(
     plan: (migration: Migration | null) => Partial<Migration> | null,
     tags?: readonly number[],
   ): Promise<Migration> {
-    const endMs = performance.now() + CHANGE_MS
     const tried = new Set<string>()
-    for (;;) {
-      try {
-        const {migration} = await this.follow()
-        const changes = migration && tried.has(migration.token) ? null : plan(migration)
-        if (changes === null) return migration!
-        const next = {...migration, ...changes, token: newId(), revision: (migration?.revision ?? 0) + 1} as Migration
-        tried.add(next.token)
-        const json = [next, ...(tags ? [tags] : [])].map((value) => JSON.stringify(value))
-        await this.link.call(['KVFOLLOW', 'SET', migration?.token ?? '', ...json])
-        return next
-      } catch (error) {
-        if (!isPassing(error) || performance.now() > endMs) throw withRightsHint(error)
-        await sleep(RETRY_MS)
-      }
-    }
+    return retry(async () => {
+      const {migration} = await this.follow()
+      const changes = migration && tried.has(migration.token) ? null : plan(migration)
+      if (changes === null) return migration!
+      const next = {...migration, ...changes, token: newId(), revision: (migration?.revision ?? 0) + 1} as Migration
+      tried.add(next.token)
+      const json = [next, ...(tags ? [tags] : [])].map((value) => JSON.stringify(value))
+      await this.link.call(['KVFOLLOW', 'SET', migration?.token ?? '', ...json])
+      return next
+    }, CHANGE_RETRIES).catch(throwWithHint)
   }
 
   /** Errors: E_MIGRATION if a bucket is not served, and those of the connections. */
@@ -134,7 +127,7 @@ export class Target {
   }
 }
 
-function withRightsHint(error: unknown): unknown {
-  if (!(error instanceof ReplyError && error.word === 'NOPERM')) return error
-  return new ReplyError(error.message, 'A migration needs a user of kv with +@all and all keys: --user NAME.')
+function throwWithHint(error: unknown): never {
+  if (!(error instanceof ReplyError && error.word === 'NOPERM')) throw error
+  throw new ReplyError(error.message, 'A migration needs a user of kv with +@all and all keys: --user NAME.')
 }

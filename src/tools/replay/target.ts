@@ -5,7 +5,6 @@
  * Everything that a replay sends is idempotent. So after a lost connection, a failover or a bucket move it retries for
  * a while, and only then reports the error.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {tagPrefix} from '../../base/database-tag.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
@@ -14,7 +13,8 @@ import {Router} from '../../client/routing/router.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {watchEvictions} from './evictions.ts'
-import {backoffMs, isTemporary} from '../../client/routing/retry.ts'
+import {isTemporary} from '../../client/routing/retry.ts'
+import {retry, type RetryOptions} from '../cluster/retry.ts'
 import type {TagUsers} from '../../base/keys/key-owner.ts'
 import type {DatabaseLayout} from '../../base/spread.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
@@ -22,7 +22,6 @@ import type {Access} from '../../client/connection/access.ts'
 
 /** How long a replay retries while the target is unreachable or in a failover. */
 const REPLAY_RETRY_MS = 15_000
-const BACKOFF = {baseMs: 20, jitter: 0}
 const PAUSE_MS_MAX = 1_000
 /** Further error replies that are temporary, and so are retried. */
 const WAITED_OUT = ['ASK', 'NOREPLICAS', 'BUSY']
@@ -58,12 +57,18 @@ export interface TargetOptions {
 export class ReplayTarget {
   readonly facts: TargetFacts
   readonly #client: Router
-  readonly #options: TargetOptions
+  readonly #retries: RetryOptions
 
-  private constructor(client: Router, facts: TargetFacts, options: TargetOptions) {
+  private constructor(client: Router, facts: TargetFacts, {signal, retryMs = REPLAY_RETRY_MS}: TargetOptions) {
     this.#client = client
     this.facts = facts
-    this.#options = options
+    this.#retries = {
+      canRetry: (error) => isTemporary(error, WAITED_OUT),
+      timeoutMs: retryMs,
+      pauseMsMax: PAUSE_MS_MAX,
+      signal,
+      beforeRetry: () => client.refresh().catch(() => undefined),
+    }
   }
 
   /** Connects and asks. Errors: those of the connection, E_TARGET if it cannot take the data. */
@@ -80,25 +85,12 @@ export class ReplayTarget {
   /**
    * The reply to a request about this key. Errors: ReplyError, those of the connection, if they last; E_INTERRUPTED.
    */
-  async call(args: readonly Argument[], key: Uint8Array): Promise<Reply> {
-    const {signal, retryMs = REPLAY_RETRY_MS} = this.#options
-    let endMs = 0
-    for (let failures = 0; ; failures++) {
-      try {
-        const reply = await this.#client.send(args, key)
-        if (isError(reply)) throw new ReplyError(reply.text)
-        return reply
-      } catch (error) {
-        endMs ||= performance.now() + retryMs
-        const pauseMs = backoffMs(BACKOFF, failures, PAUSE_MS_MAX)
-        if (!isTemporary(error, WAITED_OUT) || performance.now() + pauseMs > endMs) throw error
-        // The signal is checked only before a retry, to avoid half-written keys. Otherwise Ctrl-C ends the replay at
-        // the next key.
-        if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted during a retry: ${error.message}`)
-        await sleep(pauseMs)
-      }
-      await this.#client.refresh().catch(() => undefined)
-    }
+  call(args: readonly Argument[], key: Uint8Array): Promise<Reply> {
+    return retry(async () => {
+      const reply = await this.#client.send(args, key)
+      if (isError(reply)) throw new ReplyError(reply.text)
+      return reply
+    }, this.#retries)
   }
 
   /**

@@ -2,7 +2,6 @@
  * The cluster, as `kv restore` talks to it (core/commands/internal/restore/). Every request may be sent again, so each
  * one outlasts a failover.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
@@ -12,6 +11,7 @@ import {argumentsOf, sendAll} from '../cluster/bulk-writer.ts'
 import {KvError} from '../../errors.ts'
 import {keyOfBucket} from '../../protocol/migration.ts'
 import type {Restore, RestoreOutlook} from '../../protocol/restore.ts'
+import {retry} from '../cluster/retry.ts'
 import {isPassing, newId} from '../migrate/target.ts'
 import {spreadKeyCount} from '../cluster/target-room.ts'
 import type {UndoStep} from '../../protocol/undo.ts'
@@ -126,16 +126,12 @@ export class RestoreTarget {
     return this.#call(['KVRESTORE', ...args])
   }
 
-  async #call(args: readonly string[]): Promise<Reply> {
+  #call(args: readonly string[]): Promise<Reply> {
     const {link, timeoutMs, signal} = this.#options
-    for (const endMs = performance.now() + timeoutMs; ; await sleep(RETRY_MS)) {
-      try {
-        return await link.call(args)
-      } catch (error) {
-        if (isPassing(error) && performance.now() < endMs && !signal.aborted) continue
-        if (!(error instanceof ReplyError && error.word === 'NOPERM')) throw error
-        throw new ReplyError(error.message, 'A restore needs a user with +@all and all keys: --user NAME.')
-      }
-    }
+    const retries = {canRetry: isPassing, timeoutMs, pauseMsMax: RETRY_MS, signal}
+    return retry(() => link.call(args), retries).catch((error: unknown) => {
+      if (!(error instanceof ReplyError && error.word === 'NOPERM')) throw error
+      throw new ReplyError(error.message, 'A restore needs a user with +@all and all keys: --user NAME.')
+    })
   }
 }

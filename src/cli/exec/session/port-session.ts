@@ -18,6 +18,7 @@ import {classify, isUnreachable} from '../../../client/routing/retry.ts'
 import {Router, type RoutedReply} from '../../../client/routing/router.ts'
 import {parseMoved} from '../../../client/routing/slot-map.ts'
 import {KvError} from '../../../errors.ts'
+import {retry} from '../../../tools/cluster/retry.ts'
 import {requestOf, type Request} from './request.ts'
 import type {Argument} from '../../../client/protocol/encoder.ts'
 
@@ -135,20 +136,14 @@ export class PortSession {
   /** Like `send`, but never as a part of the open transaction. */
   async sendAside(request: Request): Promise<RoutedReply> {
     const words = await this.#withPins(request)
-    let until = Infinity
-    for (;;) {
-      try {
-        const answer = await this.#client.sendTo(this.ownerOf(request.keys[0]), words)
-        if (this.#isSelecting(request) && !isError(answer.reply)) this.reopen({db: Number(request.texts[1] ?? 0)})
-        return answer
-      } catch (error) {
-        // Counted from the first failure: a node that hangs fails late.
-        until = Math.min(until, performance.now() + this.#options.retryMs)
-        if (!isRepeatable(error, request) || performance.now() >= until) throw error
-        await this.look()
-        await sleep(RETRY_PAUSE_MS)
-      }
-    }
+    const answer = await retry(() => this.#client.sendTo(this.ownerOf(request.keys[0]), words), {
+      canRetry: (error) => isRepeatable(error, request),
+      timeoutMs: this.#options.retryMs,
+      pauseMsMax: RETRY_PAUSE_MS,
+      beforeRetry: () => this.look(),
+    })
+    if (this.#isSelecting(request) && !isError(answer.reply)) this.reopen({db: Number(request.texts[1] ?? 0)})
+    return answer
   }
 
   /** Sends MULTI to the node that has this key, unless WATCH has already chosen the node. Errors: as `send`. */
