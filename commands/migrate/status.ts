@@ -1,4 +1,3 @@
-import {setTimeout as sleep} from 'node:timers/promises'
 import {Flags} from '@oclif/core'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
@@ -8,11 +7,11 @@ import {sourceFlags} from '../../src/cli/migrate/source-flags.ts'
 import {statusLines, statusOf, type Status} from '../../src/cli/migrate/status.ts'
 import {Target} from '../../src/tools/migrate/target.ts'
 import {withTarget} from '../../src/cli/migrate/with-target.ts'
+import {pollUntil} from '../../src/tools/cluster/wait.ts'
 import {personalHint} from '../../src/tools/text/shell-quote.ts'
 import {EXIT} from '../../src/errors.ts'
 
 const TIMEOUT = '10m'
-const POLL_MS = 250
 
 export default class MigrateStatus extends WatchCommand {
   static override summary = 'Show the phase, progress and lag of a migration, and who still uses the old server.'
@@ -47,18 +46,18 @@ export default class MigrateStatus extends WatchCommand {
         return viewOf(await statusOf(target, flags).finally(() => target.close()))
       })
     }
-    const endMs = performance.now() + amountOf('milliseconds', 'timeout', flags.timeout ?? TIMEOUT)
+    const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout ?? TIMEOUT)
     return withTarget(flags, async (target) => {
-      for (; ; await sleep(POLL_MS)) {
-        const status = await statusOf(target, flags)
-        const isCurrent = status.masters.every(({step}) => step === 'streaming')
-        const isReady = status.phase === 'done' || (status.phase === 'following' && isCurrent)
-        if (isReady && status.problems.length === 0) return this.showOnce(viewOf(status))
-        if (performance.now() > endMs) return this.showOnce({...viewOf(status), exit: EXIT.timeout})
-        await target.refresh()
-      }
+      const read = (): Promise<Status> => target.refresh().then(() => statusOf(target, flags))
+      const status = await pollUntil(read, isReady, {timeoutMs, pauseMs: () => 250})
+      return this.showOnce({...viewOf(status), ...(!isReady(status) && {exit: EXIT.timeout})})
     })
   }
+}
+
+function isReady({phase, masters, problems}: Status): boolean {
+  const isCurrent = phase === 'following' && masters.every(({step}) => step === 'streaming')
+  return (phase === 'done' || isCurrent) && problems.length === 0
 }
 
 function viewOf(status: Status): View {

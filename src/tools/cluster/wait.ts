@@ -1,23 +1,35 @@
-/**
- * Polls a cluster until it reaches the wanted state. Nodes may fail or join meanwhile. A timeout or Ctrl-C ends the
- * wait.
- */
+/** Polls until a condition holds. A timeout or Ctrl-C ends the wait. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
 import {isUnreachable} from '../../client/routing/retry.ts'
 import type {ClusterLink} from './cluster-link.ts'
 import type {ClusterState} from './cluster-state.ts'
 
-const POLL_MS = 100
-
-export interface WatchOptions {
+interface PollOptions {
   readonly timeoutMs: number
-  /** Aborted by Ctrl-C. */
-  readonly signal: AbortSignal
-  /** Describes the progress so far and how to continue, for the message of E_TIMEOUT and E_INTERRUPTED. */
-  readonly standing: () => {readonly text: string; readonly hint: string}
   /** The pause before the next poll. Default: 100 ms. */
   readonly pauseMs?: () => number
+  readonly signal?: AbortSignal
+}
+
+/** Calls `read` until its value `isDone` or the time is up, and returns the last value. Errors: E_INTERRUPTED. */
+export async function pollUntil<T>(
+  read: (isFirst: boolean) => Promise<T>,
+  isDone: (value: T) => boolean,
+  {timeoutMs, pauseMs = () => 100, signal}: PollOptions,
+  interrupted = () => new KvError('E_INTERRUPTED', 'Interrupted.'),
+): Promise<T> {
+  for (let isFirst = true, endMs = performance.now() + timeoutMs; !signal?.aborted; isFirst = false) {
+    const value = await read(isFirst)
+    if (isDone(value) || performance.now() >= endMs) return value
+    await sleep(pauseMs(), undefined, {signal}).catch(() => undefined)
+  }
+  throw interrupted()
+}
+
+export interface WatchOptions extends PollOptions {
+  /** Describes the progress so far and how to continue, for the message of E_TIMEOUT and E_INTERRUPTED. */
+  readonly standing: () => {readonly text: string; readonly hint: string}
 }
 
 /**
@@ -29,18 +41,13 @@ export async function untilState<T>(
   options: WatchOptions,
   look: (state: ClusterState) => Promise<T | undefined>,
 ): Promise<T> {
-  const endMs = performance.now() + options.timeoutMs
-  for (let isFirst = true; ; isFirst = false) {
-    if (options.signal.aborted) throw ending('E_INTERRUPTED', options)
-    try {
-      const found = await look(await link.state())
-      if (found !== undefined) return found
-    } catch (error) {
-      if (isFirst || !isUnreachable(error)) throw error
-    }
-    if (performance.now() >= endMs) throw ending('E_TIMEOUT', options)
-    await sleep(options.pauseMs?.() ?? POLL_MS, undefined, {signal: options.signal}).catch(() => undefined)
-  }
+  const see = async (): Promise<T | undefined> => look(await link.state())
+  const read = (isFirst: boolean): Promise<T | undefined> =>
+    see().catch((error: Error) => (isFirst || !isUnreachable(error) ? Promise.reject(error) : undefined))
+  const interrupted = (): KvError => ending('E_INTERRUPTED', options)
+  const found = await pollUntil(read, (value) => value !== undefined, options, interrupted)
+  if (found === undefined) throw ending('E_TIMEOUT', options)
+  return found
 }
 
 function ending(code: 'E_TIMEOUT' | 'E_INTERRUPTED', {standing}: WatchOptions): KvError {

@@ -2,7 +2,6 @@
  * A copy of an ordinary database in temporary files, sorted by the buckets that its keys will have when it is spread.
  * The copy follows the master's feed for backups, so nearly all of it is read while clients still write.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, tagBucket, tagOf, tagPrefix} from '../../base/database-tag.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
@@ -14,10 +13,10 @@ import {OP_CLEAR} from '../../record/op.ts'
 import {dropPrefix} from '../../record/rewrite.ts'
 import {Source} from '../backup/source.ts'
 import {BucketTable} from '../cluster/cluster-state.ts'
+import {pollUntil} from '../cluster/wait.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
 
 const MASTER_MS = 15_000
-const RETRY_MS = 100
 
 /** The mirror's methods throw E_TEMP_FILE, E_INTERRUPTED, E_TIMEOUT and the errors of the connection. */
 export class Mirror {
@@ -76,18 +75,17 @@ export class Mirror {
   /** After a move or a failover, the new master sends the database again from its start. */
   async #follow(): Promise<Source> {
     const [link, bucket] = [this.#link, tagBucket(this.#tag)]
-    for (const endMs = performance.now() + MASTER_MS; !this.#source?.buckets.has(bucket);) {
-      this.#checkSignal()
-      if (performance.now() > endMs)
-        throw new KvError('E_TIMEOUT', 'The database has no master.', 'See `kv cluster check`.')
+    const follow = async (): Promise<boolean> => {
+      if (this.#source?.buckets.has(bucket)) return true
       const state = await link.state()
       const slot = new BucketTable(state).master[bucket]
       const master = state.members.find((member) => member.slot === slot && !member.isDown)
       this.#source?.close()
       this.#source = master ? await Source.connect(master.id === state.self ? link.address : master, link.access) : null
-      if (!(await this.#source?.follow([bucket]))) await sleep(RETRY_MS)
+      return (await this.#source?.follow([bucket])) === 1
     }
-    return this.#source
+    if (await pollUntil(follow, Boolean, {timeoutMs: MASTER_MS, signal: this.#signal})) return this.#source!
+    throw new KvError('E_TIMEOUT', 'The database has no master.', 'See `kv cluster check`.')
   }
 
   async #take(piece: Buffer): Promise<void> {

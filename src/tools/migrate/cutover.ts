@@ -14,6 +14,7 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
+import {pollUntil} from '../cluster/wait.ts'
 import {isActive, isHeld, type Fenced, type FollowerReport, type Migration} from '../../protocol/migration.ts'
 import {counted, formatBytes} from '../text/units.ts'
 import {findGains, removedCommands} from './access-gains.ts'
@@ -224,13 +225,12 @@ type Until = (why: () => string, isOver: () => Promise<boolean>) => Promise<void
 
 export function waiter({signal}: CutoverOptions, endMs: number): Until {
   return async (why, isOver) => {
-    for (;;) {
-      if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
-      const late = sleep(Math.max(0, endMs - performance.now()), false, {ref: false})
-      if (await Promise.race([isOver(), late])) return
-      if (performance.now() >= endMs) throw new KvError('E_TIMEOUT', `Not done in time: ${why()}.`)
-      await sleep(POLL_MS)
-    }
+    const timeoutMs = Math.max(0, endMs - performance.now())
+    // A node that hangs must not keep the clients waiting beyond the deadline.
+    const read = (): Promise<boolean> =>
+      Promise.race([isOver(), sleep(Math.max(0, endMs - performance.now()), false, {ref: false})])
+    if (!(await pollUntil(read, Boolean, {timeoutMs, pauseMs: () => POLL_MS, signal})))
+      throw new KvError('E_TIMEOUT', `Not done in time: ${why()}.`)
   }
 }
 

@@ -2,13 +2,12 @@
  * Counts the keys that a target evicts while it is written to. Reading the keys back cannot tell, because the evicted
  * ones may be the target's own.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'
+import {pollUntil} from '../cluster/wait.ts'
 
 /** A master that the last write has taken over its limit evicts in the background. */
 const SETTLE_MS = 2_000
-const POLL_MS = 50
 
 interface Evictions {
   readonly master: string
@@ -25,11 +24,8 @@ export async function watchEvictions(
     Promise.all(masters().map(async (master) => evictionsIn(master, await info(master).catch(() => null))))
   const before = new Map((await ask()).map(({master, count}) => [master, count]))
   return async () => {
-    for (const endMs = performance.now() + SETTLE_MS; ; await sleep(POLL_MS)) {
-      const now = await ask()
-      if (now.some(({isEvicting}) => isEvicting) && performance.now() < endMs) continue
-      return now.reduce((sum, {master, count}) => sum + (Math.max(0, count - (before.get(master) ?? count)) || 0), 0)
-    }
+    const now = await pollUntil(ask, (all) => !all.some(({isEvicting}) => isEvicting), {timeoutMs: SETTLE_MS})
+    return now.reduce((sum, {master, count}) => sum + (Math.max(0, count - (before.get(master) ?? count)) || 0), 0)
   }
 }
 

@@ -3,14 +3,13 @@
  * may have several large databases on one node. If that node would be nearly full, the planner gets the sizes
  * beforehand, and moves the buckets while they are still empty.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
 import {CACHE_EXCESS, type Restore} from '../../protocol/restore.ts'
 import {rebalance} from '../cluster/rebalance.ts'
 import {BucketTable, addressOf, type ClusterState} from '../cluster/cluster-state.ts'
-import {untilState} from '../cluster/wait.ts'
+import {pollUntil, untilState} from '../cluster/wait.ts'
 import {formatBytes} from '../text/units.ts'
 import {roomsFor, type Room} from '../cluster/target-room.ts'
 import type {TargetOptions} from './restore-target.ts'
@@ -24,7 +23,6 @@ const HEAVY_SHARE = 1 / 512
 const HEAVY_FACTOR = 16
 /** A node frees deleted keys in the background. */
 const FREEING_MS = 5_000
-const POLL_MS = 100
 
 /** Waits until no bucket is moving, and returns the state. Errors: E_TIMEOUT, E_INTERRUPTED. */
 export function untilAtRest({link, timeoutMs, signal}: TargetOptions): Promise<ClusterState> {
@@ -85,16 +83,14 @@ export async function evictsAtLimit({link}: TargetOptions, filePolicy?: string):
 }
 
 /** Returns the first node that would exceed its limit with `bytes` more, given by bucket. */
-export async function lackOfRoom(
+export function lackOfRoom(
   {link}: TargetOptions,
   bytes: Float64Array,
   {isFreeing = false, isCache = false}: Leeway = {},
 ): Promise<Room | undefined> {
-  for (const endMs = performance.now() + FREEING_MS; ; await sleep(POLL_MS)) {
-    const rooms = await roomsFor(await link.state(), link, bytes)
-    const full = rooms.find(({needed, used, limit}) => needed + used > limit * (isCache ? 1 + CACHE_EXCESS : 1))
-    if (!full || !isFreeing || performance.now() > endMs) return full
-  }
+  const isFull = ({needed, used, limit}: Room): boolean => needed + used > limit * (isCache ? 1 + CACHE_EXCESS : 1)
+  const find = async (): Promise<Room | undefined> => (await roomsFor(await link.state(), link, bytes)).find(isFull)
+  return pollUntil(find, (full) => !full, {timeoutMs: isFreeing ? FREEING_MS : 0})
 }
 
 /** `into`: the database that is to be written, if only one is. */
