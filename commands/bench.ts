@@ -6,6 +6,7 @@ import {benchReport, benchTable, benchTrouble, progressLine} from '../src/cli/be
 import {temporaryPrefix} from '../src/cli/bench/own-keys.ts'
 import {benchTarget} from '../src/cli/bench/target.ts'
 import {amountOf, connectFlags, databaseFlags, wholeNumber} from '../src/cli/framework/flags.ts'
+import {untilInterrupted} from '../src/tools/cluster/wait.ts'
 import {Progress} from '../src/cli/output/progress.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 import {BENCH_BATCH_BYTES_MAX, VALUE_BYTES_MAX} from '../src/constants.ts'
@@ -87,17 +88,14 @@ export default class Bench extends BaseCommand {
       this.note('With --no-load the reads start without keys. To read those of an earlier run, give both a --prefix.')
     const {seeds: nodes, access, db} = await benchTarget(flags)
     const plan = {...load, nodes, access, db}
-    const abort = new AbortController()
-    const interrupt = (): void => abort.abort()
-    process.once('SIGINT', interrupt).once('SIGTERM', interrupt)
-    const progress = new Progress()
+    using progress = new Progress()
     const onProgress = (state: Parameters<typeof progressLine>[0]): void => progress.update(() => progressLine(state))
     const onKeysLeft = (prefix: string, {message}: Error): void => {
       progress.done()
       this.note(`${this.errorStyle.yellow('kv:')} The keys ${prefix}* could not be deleted: ${message}`)
     }
-    try {
-      const outcome = await runBench(plan, {signal: abort.signal, onProgress, onKeysLeft})
+    return await untilInterrupted(async (signal) => {
+      const outcome = await runBench(plan, {signal, onProgress, onKeysLeft})
       progress.done()
       const report = benchReport(plan, outcome)
       this.print(benchTable(report, this.style))
@@ -105,12 +103,9 @@ export default class Bench extends BaseCommand {
       if (trouble !== undefined) this.note(`${this.errorStyle.red('kv:')} ${trouble}`)
       if (trouble !== undefined || outcome.isHung)
         this.setExit(report.requests > report.errors ? EXIT.partial : EXIT.failed)
-      if (abort.signal.aborted) this.setExit(EXIT.interrupted)
+      if (signal.aborted) this.setExit(EXIT.interrupted)
       return report
-    } finally {
-      progress.done()
-      process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
-    }
+    })
   }
 }
 

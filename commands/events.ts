@@ -45,18 +45,14 @@ export default class Events extends BaseCommand {
     const since = timeOf('since', flags.since) ?? 0
     const kinds = flags.kind === undefined ? null : requireKinds(flags.kind)
     const isWanted = ({time, kind}: HistoryEvent): boolean => time >= since && (kinds?.includes(kind) ?? true)
-    const link = linkTo(flags, ASK_TIMEOUT_MS)
+    using link = linkTo(flags, ASK_TIMEOUT_MS)
     const reader = new HistoryReader(link)
-    try {
-      const events = (await reader.next()).filter(isWanted)
-      for (const event of events) this.#show(event)
-      if (!reader.isCurrent)
-        this.#warn(`${formatAddress(link.address)} is cut off from its cluster, and may lack the newest events.`)
-      if (flags.follow) await untilInterrupted((signal) => this.#follow(reader, isWanted, signal))
-      else if (events.length === 0 && !this.jsonEnabled()) this.note('No events.')
-    } finally {
-      link.close()
-    }
+    const events = (await reader.next()).filter(isWanted)
+    for (const event of events) this.#show(event)
+    if (!reader.isCurrent)
+      this.#warn(`${formatAddress(link.address)} is cut off from its cluster, and may lack the newest events.`)
+    if (flags.follow) await untilInterrupted((signal) => this.#follow(reader, isWanted, signal))
+    else if (events.length === 0 && !this.jsonEnabled()) this.note('No events.')
   }
 
   async #follow(reader: HistoryReader, isWanted: (event: HistoryEvent) => boolean, signal: AbortSignal): Promise<void> {

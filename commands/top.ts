@@ -47,12 +47,8 @@ export default class Top extends BaseCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(Top)
     const intervalMs = Math.max(50, amountOf('milliseconds', 'interval', flags.interval))
-    const link = linkTo(flags, LOOK_TIMEOUT_MS).allowRedis(askRedisCluster)
-    try {
-      return await untilInterrupted((signal) => this.#show({link, intervalMs, signal}, flags.once))
-    } finally {
-      link.close()
-    }
+    using link = linkTo(flags, LOOK_TIMEOUT_MS).allowRedis(askRedisCluster)
+    return await untilInterrupted((signal) => this.#show({link, intervalMs, signal}, flags.once))
   }
 
   async #show(options: Parameters<typeof models>[0], isOnce: boolean): Promise<unknown> {

@@ -76,15 +76,11 @@ export default class BucketsMove extends BaseCommand {
   }
 
   async #move(link: ClusterLink, what: {buckets: number[]; toId: string; timeoutMs: number}): Promise<MoveResult> {
-    const progress = new Progress()
+    using progress = new Progress()
     const startedMs = performance.now()
     const onProgress = (done: number, total: number): void =>
       progress.update(() => `Moving: ${formatRate(done, total, performance.now() - startedMs)}`)
-    try {
-      return await untilInterrupted((signal) => moveBuckets({...what, link, signal, onProgress}))
-    } finally {
-      progress.done()
-    }
+    return await untilInterrupted((signal) => moveBuckets({...what, link, signal, onProgress}))
   }
 
   #showPlan(state: ClusterState, {to, moving, groups, already, blocked}: MovePlan): unknown {

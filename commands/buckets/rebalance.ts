@@ -54,17 +54,13 @@ export default class BucketsRebalance extends BaseCommand {
   }
 
   async #rebalance(link: ClusterLink, timeoutMs: number, isWaiting: boolean): Promise<RebalanceResult> {
-    const progress = new Progress()
-    try {
-      return await untilInterrupted((signal) =>
-        rebalance({
-          ...{link, timeoutMs, signal, isWaiting},
-          onProgress: (state) => progress.update(() => `Balancing: ${movesText(state)}`),
-        }),
-      )
-    } finally {
-      progress.done()
-    }
+    using progress = new Progress()
+    return await untilInterrupted((signal) =>
+      rebalance({
+        ...{link, timeoutMs, signal, isWaiting},
+        onProgress: (state) => progress.update(() => `Balancing: ${movesText(state)}`),
+      }),
+    )
   }
 
   async #showPlan(link: ClusterLink): Promise<unknown> {

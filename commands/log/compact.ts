@@ -27,32 +27,28 @@ export default class LogCompact extends BaseCommand {
 
   async run(): Promise<unknown> {
     const {args} = await this.parse(LogCompact)
-    const progress = new Progress()
+    using progress = new Progress()
     const words = {read: 'Reading', write: 'Writing, keys', check: 'Checking, entries'}
-    try {
-      const report = await untilInterrupted((signal) =>
-        compactLog(args.dir, {
-          signal,
-          dropsTombstones: injectedBugsOf(process.env).has('compact-drops-tombstone'),
-          onProgress: (phase, done) =>
-            progress.update(() => `${words[phase]}: ${phase === 'read' ? progressBar(done, 1) : formatCount(done)}`),
-        }),
+    const report = await untilInterrupted((signal) =>
+      compactLog(args.dir, {
+        signal,
+        dropsTombstones: injectedBugsOf(process.env).has('compact-drops-tombstone'),
+        onProgress: (phase, done) =>
+          progress.update(() => `${words[phase]}: ${phase === 'read' ? progressBar(done, 1) : formatCount(done)}`),
+      }),
+    )
+    progress.done()
+    const {before, after, buckets, keys, recordsBefore, recordsAfter, unfinished} = report
+    if (unfinished.length > 0) {
+      this.note(
+        `${formatCount(unfinished.length)} buckets keep an older state, because their last snapshot was never finished: ${shortRanges(formatBuckets(unfinished))}.`,
       )
-      progress.done()
-      const {before, after, buckets, keys, recordsBefore, recordsAfter, unfinished} = report
-      if (unfinished.length > 0) {
-        this.note(
-          `${formatCount(unfinished.length)} buckets keep an older state, because their last snapshot was never finished: ${shortRanges(formatBuckets(unfinished))}.`,
-        )
-      }
-      this.print(`${sizeText(before)} before, ${sizeText(after)} after.`)
-      this.print(
-        `${counted(keys, 'key')} of ${counted(buckets, 'bucket')}; ${formatCount(recordsAfter)} of ${counted(recordsBefore, 'record')} left.`,
-      )
-      return {...report, unfinished: formatBuckets(unfinished)}
-    } finally {
-      progress.done()
     }
+    this.print(`${sizeText(before)} before, ${sizeText(after)} after.`)
+    this.print(
+      `${counted(keys, 'key')} of ${counted(buckets, 'bucket')}; ${formatCount(recordsAfter)} of ${counted(recordsBefore, 'record')} left.`,
+    )
+    return {...report, unfinished: formatBuckets(unfinished)}
   }
 }
 

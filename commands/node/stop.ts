@@ -53,26 +53,22 @@ export default class NodeStop extends BaseCommand {
     const {args, flags} = await this.parse(NodeStop)
     const address = await whereIs(args.node ?? (await this.#choose(flags)), flags)
     const name = formatAddress(address)
-    const progress = new Progress()
-    try {
-      const result = await stopNode({
-        address,
-        access: readAccess(flags),
-        isRestart: flags.restart,
-        isForced: flags.yes,
-        timeoutMs: amountOf('milliseconds', 'timeout', flags.timeout),
-        onWait: (left) => progress.update(() => `Stopping ${name}: ${left}`),
-      })
-      progress.done()
-      this.print(`${name} has ${outcomeText(result)}.`)
-      if (result.note !== null) this.note(`${result.outcome === 'left' ? NO_RESTART : NEEDED}: ${result.note}.`)
-      if (result.lacksRoom) this.note(NO_ROOM)
-      // `heirs` is the released name of the JSON field.
-      const {receivers, ...rest} = result
-      return {node: name, stopped: true, ...rest, heirs: receivers, saveFile: result.saveFile ?? null}
-    } finally {
-      progress.done()
-    }
+    using progress = new Progress()
+    const result = await stopNode({
+      address,
+      access: readAccess(flags),
+      isRestart: flags.restart,
+      isForced: flags.yes,
+      timeoutMs: amountOf('milliseconds', 'timeout', flags.timeout),
+      onWait: (left) => progress.update(() => `Stopping ${name}: ${left}`),
+    })
+    progress.done()
+    this.print(`${name} has ${outcomeText(result)}.`)
+    if (result.note !== null) this.note(`${result.outcome === 'left' ? NO_RESTART : NEEDED}: ${result.note}.`)
+    if (result.lacksRoom) this.note(NO_ROOM)
+    // `heirs` is the released name of the JSON field.
+    const {receivers, ...rest} = result
+    return {node: name, stopped: true, ...rest, heirs: receivers, saveFile: result.saveFile ?? null}
   }
 
   async #choose(flags: ConnectFlags & {readonly restart?: boolean}): Promise<string> {

@@ -53,12 +53,8 @@ export const nodeFileSystem: FileSystem = {
   unlink: (path) => fsp.unlink(path),
   readdir: (folder) => fsp.readdir(folder),
   async syncFolder(folder) {
-    const handle = await fsp.open(folder, 'r')
-    try {
-      await handle.sync()
-    } finally {
-      await handle.close()
-    }
+    await using handle = await fsp.open(folder, 'r')
+    await handle.sync()
   },
 }
 

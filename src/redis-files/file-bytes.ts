@@ -2,7 +2,7 @@
  * The bytes of a file of Redis, which readers may go through more than once. A pipe, standard input and a gzipped file
  * are first copied into a temporary file, which is unlinked at once and so disappears with the process.
  */
-import {closeSync, createReadStream, fstatSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync} from 'node:fs'
+import {closeSync, createReadStream, fstatSync, mkdtempDisposableSync, openSync, readSync, writeFileSync} from 'node:fs'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
 import {pipeline} from 'node:stream/promises'
@@ -98,10 +98,8 @@ async function spool(
   signal?: AbortSignal,
 ): Promise<number> {
   const fd = inTemp(() => {
-    const folder = mkdtempSync(join(tmpdir(), 'kv-import-'))
-    const made = openSync(join(folder, 'copy'), 'wx+', 0o600)
-    rmSync(folder, {recursive: true})
-    return made
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'kv-import-'))
+    return openSync(join(folder.path, 'copy'), 'wx+', 0o600)
   })
   const write = async (chunks: AsyncIterable<Buffer | string>): Promise<void> => {
     for await (const chunk of chunks) inTemp(() => writeFileSync(fd, chunk))

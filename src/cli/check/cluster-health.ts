@@ -70,7 +70,7 @@ export async function whenWell(
 ): Promise<{readonly checked: Checked; readonly late: KvError | null}> {
   const seen: Checked[] = []
   const moves = new MoveWatch()
-  const progress = new Progress()
+  using progress = new Progress()
   const standing = (): {text: string; hint: string} => ({
     text: countText(rootCauses(seen[0]?.problems ?? [])),
     hint: 'Check again with `kv cluster check`.',
@@ -93,8 +93,6 @@ export async function whenWell(
     const isLate = error instanceof KvError && error.code === 'E_TIMEOUT'
     if (!isLate || !seen[0]) throw error
     return {checked: seen[0], late: seen[0].problems.length > 0 ? error : null}
-  } finally {
-    progress.done()
   }
 }
 
@@ -122,13 +120,13 @@ function countText(problems: readonly Problem[]): string {
  * Retries `ask` while the node is starting or loading its data. Until then the node does not know its cluster, and a
  * health check should not report that no node is there.
  */
-export function onceUp<T>(ask: () => Promise<T>, readingMs = READING_MS): Promise<T> {
+export async function onceUp<T>(ask: () => Promise<T>, readingMs = READING_MS): Promise<T> {
   const beganMs = performance.now()
-  const progress = new Progress()
+  using progress = new Progress()
   const canRetry = (error: unknown): boolean => {
     if (!(error instanceof KvError) || error.code !== 'E_CONNECT') return false
     if (error instanceof StillReading) progress.update(() => error.message)
     return error instanceof StillReading || performance.now() - beganMs <= START_MS
   }
-  return retry(ask, {canRetry, timeoutMs: readingMs, pauseMsMax: START_POLL_MS}).finally(() => progress.done())
+  return await retry(ask, {canRetry, timeoutMs: readingMs, pauseMsMax: START_POLL_MS})
 }

@@ -37,12 +37,8 @@ async function members(typed: readonly string[]): Promise<string[]> {
     tls: known.tls ?? (typed.includes('--tls') || !!env['KV_TLS'] || /(redis|valkey)s:/i.test(named ?? '')),
   }
   const node = named || (chosen?.node ?? `127.0.0.1:${DEFAULT_PORT}`)
-  const link = linkTo({node, ...access}, ANSWER_MS_MAX)
-  try {
-    return (await link.state()).members.map(addressOf)
-  } finally {
-    link.close()
-  }
+  using link = linkTo({node, ...access}, ANSWER_MS_MAX)
+  return (await link.state()).members.map(addressOf)
 }
 
 function valueOf(typed: readonly string[], flags: readonly string[]): string | undefined {

@@ -67,10 +67,6 @@ export function linkTo(flags: ConnectFlags, timeoutMs?: number): ClusterLink {
 
 /** Runs `work` with a link that is closed afterwards, whatever happens. Errors: those of `work`, E_USAGE. */
 export async function withCluster<T>(flags: ConnectFlags, work: (link: ClusterLink) => Promise<T>): Promise<T> {
-  const link = linkTo(flags)
-  try {
-    return await work(link)
-  } finally {
-    link.close()
-  }
+  using link = linkTo(flags)
+  return await work(link)
 }

@@ -32,7 +32,8 @@ export class KeyCounter {
   }
 
   async #read(): Promise<KeysView | string> {
-    const [link, merger] = [this.#link.fork(ASK_TIMEOUT_MS), new KeyMerger(QUERY.top)]
+    using link = this.#link.fork(ASK_TIMEOUT_MS)
+    const merger = new KeyMerger(QUERY.top)
     try {
       const options = {link, query: QUERY, merger, sampleMs: SAMPLE_MS, signal: this.#signal, onProgress() {}}
       const {hottest, missingBuckets} = await readClusterKeys(options)
@@ -54,8 +55,6 @@ export class KeyCounter {
     } catch (error) {
       if (!(error instanceof KvError)) throw error
       return `${error.message} ${error.hint ?? ''}`
-    } finally {
-      link.close()
     }
   }
 }

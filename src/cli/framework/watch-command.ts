@@ -65,12 +65,8 @@ export abstract class WatchCommand extends BaseCommand {
   protected async show(flags: WatchFlags, look: Look): Promise<unknown> {
     if (!flags.watch) return this.showOnce(await withCluster(flags, look))
     const intervalMs = Math.max(INTERVAL_MS_MIN, amountOf('milliseconds', 'interval', flags.interval ?? INTERVAL))
-    const link = linkTo(flags, LOOK_TIMEOUT_MS)
-    try {
-      await untilInterrupted((signal) => this.#watch(link, look, intervalMs, signal))
-    } finally {
-      link.close()
-    }
+    using link = linkTo(flags, LOOK_TIMEOUT_MS)
+    await untilInterrupted((signal) => this.#watch(link, look, intervalMs, signal))
     return undefined
   }
 

@@ -16,13 +16,9 @@ export interface Confirmation {
 export async function confirm({text, isGiven}: Confirmation): Promise<void> {
   if (isGiven) return
   if (!process.stdin.isTTY || !process.stderr.isTTY) throw new KvError('E_REFUSED', text, 'Add --yes to do it.')
-  const prompt = createInterface({input: process.stdin, output: process.stderr})
-  try {
-    const answer = await prompt.question(`${text} Type yes to do it: `.trimStart())
-    if (!/^y(es)?$/i.test(answer.trim())) throw new KvError('E_REFUSED', 'Nothing was done.')
-  } finally {
-    prompt.close()
-  }
+  using prompt = createInterface({input: process.stdin, output: process.stderr})
+  const answer = await prompt.question(`${text} Type yes to do it: `.trimStart())
+  if (!/^y(es)?$/i.test(answer.trim())) throw new KvError('E_REFUSED', 'Nothing was done.')
 }
 
 /** For a step that loses no data, so that a script need not confirm it. Errors: E_REFUSED. */

@@ -45,13 +45,9 @@ export interface ClusterKeys {
 /** Adds all keys to the merger. Errors: E_REPLY, E_INTERRUPTED, those of `link.state`. */
 export async function readClusterKeys(options: ClusterKeysOptions): Promise<ClusterKeys> {
   const state = await options.link.state()
-  const reading = new Reading(options)
-  try {
-    const [hottest] = await Promise.all([reading.hottest(state), reading.sumUp(state)])
-    return {bytesWithReplicas: Math.round(reading.bytesWithReplicas), hottest, missingBuckets: reading.missing}
-  } finally {
-    reading.close()
-  }
+  using reading = new Reading(options)
+  const [hottest] = await Promise.all([reading.hottest(state), reading.sumUp(state)])
+  return {bytesWithReplicas: Math.round(reading.bytesWithReplicas), hottest, missingBuckets: reading.missing}
 }
 
 class Reading {
@@ -74,7 +70,7 @@ class Reading {
     return formatBuckets([...this.#left])
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#closed.abort()
   }
 

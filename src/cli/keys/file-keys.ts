@@ -36,21 +36,16 @@ async function read({path, query, merger, signal, onProgress, onSkipped}: FileKe
       `${path} holds the journals of several cores.`,
       `Name one: kv keys ${shellQuote(first!)}`,
     )
+  await using held = new AsyncDisposableStack()
   const content = await openContent(first!, {
     skipsUnsupported: true,
     onFindings: (found) => found.unsupportedLines().forEach(onSkipped),
   })
-  try {
-    const rebuilt = await content.rebuild({signal, onProgress, mayBeEmpty: true})
-    try {
-      for await (const report of keyReports(rebuilt, query, signal)) {
-        merger.add(report)
-        onProgress()
-      }
-    } finally {
-      await rebuilt.close()
-    }
-  } finally {
-    await content.close()
+  held.defer(() => content.close())
+  const rebuilt = await content.rebuild({signal, onProgress, mayBeEmpty: true})
+  held.defer(() => rebuilt.close())
+  for await (const report of keyReports(rebuilt, query, signal)) {
+    merger.add(report)
+    onProgress()
   }
 }

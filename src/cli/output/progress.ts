@@ -58,6 +58,10 @@ export class Progress {
     if (this.#isShown) this.#output.write(CLEAR_LINE)
     this.#isShown = false
   }
+
+  [Symbol.dispose](): void {
+    this.done()
+  }
 }
 
 const BAR_CHARS = 20

@@ -23,19 +23,13 @@ export interface Growth {
  * Errors: E_INTERRUPTED.
  */
 export async function grow(growth: Growth, log: NodeLog): Promise<void> {
-  const link = new ClusterLink(growth.nodes, {password: growth.password})
+  using link = new ClusterLink(growth.nodes, {password: growth.password})
   const warn = (what: string, command: string) => (error: unknown) => {
     if (!(error instanceof KvError) || error.code === 'E_INTERRUPTED') throw error
     log.warn({}, `${what}: ${error.message} ${error.hint ?? ''} When that is fixed, run ${command}`)
   }
-  try {
-    await spreadFirst(link, growth).catch(warn('database 0 stays on one node', 'kv database spread 0'))
-    await addReplicas(link, growth).catch(
-      warn('the buckets have no replicas', `kv cluster replicas ${growth.replicas}`),
-    )
-  } finally {
-    link.close()
-  }
+  await spreadFirst(link, growth).catch(warn('database 0 stays on one node', 'kv database spread 0'))
+  await addReplicas(link, growth).catch(warn('the buckets have no replicas', `kv cluster replicas ${growth.replicas}`))
 }
 
 async function spreadFirst(link: ClusterLink, growth: Growth): Promise<void> {

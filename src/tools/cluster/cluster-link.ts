@@ -118,6 +118,10 @@ export class ClusterLink {
     this.#connection = undefined
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   async #send(args: readonly (string | Buffer)[]): Promise<Reply> {
     const last = this.#connection
     // The last connection may have closed while idle, so its node is the first to be tried again.

@@ -8,7 +8,7 @@
  */
 import {tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG, tagOfDatabase} from '../../base/spread.ts'
-import {mkdtemp, rm} from 'node:fs/promises'
+import {mkdtempDisposable} from 'node:fs/promises'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -66,12 +66,9 @@ export async function verifyMigration(options: VerifyOptions): Promise<Verdict> 
   const verdict: Verdict = {keys: 0, differences: 0, examples: [], deliveryDifferences: 0, offsets: []}
   let dir = tmpdir()
   try {
-    dir = await mkdtemp(join(dir, 'kv-verify-'))
-    try {
-      for (const shard of (await source.topology()).shards) await verifyShard(options, shard, join(dir, 'rdb'), verdict)
-    } finally {
-      await rm(dir, {recursive: true, force: true})
-    }
+    await using folder = await mkdtempDisposable(join(dir, 'kv-verify-'))
+    dir = folder.path
+    for (const shard of (await source.topology()).shards) await verifyShard(options, shard, join(dir, 'rdb'), verdict)
     return verdict
   } catch (error) {
     if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted. The follower goes on.')
@@ -155,16 +152,13 @@ class Comparison extends ValueDigest implements FileSink {
   }
 
   async run(path: string): Promise<void> {
-    const file = await FileBytes.open(path)
-    try {
-      for (const position of readRdb(file, this, true)) {
-        this.#options.onProgress('Comparing', position, file.size)
-        await this.#compareKeys()
-      }
+    using held = new DisposableStack()
+    const file = held.adopt(await FileBytes.open(path), (one) => one.close())
+    for (const position of readRdb(file, this, true)) {
+      this.#options.onProgress('Comparing', position, file.size)
       await this.#compareKeys()
-    } finally {
-      file.close()
     }
+    await this.#compareKeys()
     await this.#compareCounts()
   }
 

@@ -69,22 +69,15 @@ export interface ReplaySteps {
  */
 export async function replay(options: ReplayOptions): Promise<ReplayReport> {
   const path = statePath(options.identity)
-  const target = await options.connect()
-  try {
-    const earlier = await earlierProgress(path, target.facts)
-    if (earlier === null && !options.isDryRun) refuseUnfit(target.facts, options.mode)
-    const rebuilt = await options.rebuild(earlier?.end ?? null)
-    try {
-      refuseChanged(path, earlier, rebuilt.summary)
-      if (options.identity.db === undefined && !options.keepsNames)
-        await refuseMisplacing(rebuilt, target.facts, options.matches)
-      return await new Run(options, path, target, rebuilt, earlier).run()
-    } finally {
-      await rebuilt.close()
-    }
-  } finally {
-    await target.close()
-  }
+  await using held = new AsyncDisposableStack()
+  const target = held.adopt(await options.connect(), (one) => one.close())
+  const earlier = await earlierProgress(path, target.facts)
+  if (earlier === null && !options.isDryRun) refuseUnfit(target.facts, options.mode)
+  const rebuilt = held.adopt(await options.rebuild(earlier?.end ?? null), (one) => one.close())
+  refuseChanged(path, earlier, rebuilt.summary)
+  if (options.identity.db === undefined && !options.keepsNames)
+    await refuseMisplacing(rebuilt, target.facts, options.matches)
+  return await new Run(options, path, target, rebuilt, earlier).run()
 }
 
 /**

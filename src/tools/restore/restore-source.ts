@@ -15,7 +15,7 @@ import {KvError} from '../../errors.ts'
 import {STDIN} from '../../redis-files/file-bytes.ts'
 import {shortRanges} from '../text/ranges.ts'
 import {counted} from '../text/units.ts'
-import {withTempFolder} from '../transfer/temp-folder.ts'
+import {tempFolder} from '../transfer/temp-folder.ts'
 import type {CutChoice} from '../../datalog/rebuild/cuts.ts'
 import type {Content} from '../../datalog/rebuild/open-content.ts'
 import type {RebuildOptions, Rebuilt} from '../../datalog/rebuild/rebuild.ts'
@@ -69,26 +69,25 @@ export async function withRestoreSource<T>(
 }
 
 /** A backup's catalog is in its last block, so the stream is stored first. */
-function fromStandardInput<T>({paths, signal}: SourceChoice, read: (paths: string[]) => Promise<T>): Promise<T> {
+async function fromStandardInput<T>({paths, signal}: SourceChoice, read: (paths: string[]) => Promise<T>): Promise<T> {
   if (paths.length > 1) throw new KvError('E_USAGE', 'Standard input cannot be restored together with files.')
   if (process.stdin.isTTY)
     throw new KvError('E_USAGE', 'Standard input is a terminal.', 'Pipe a backup into this command, or name a file.')
-  return withTempFolder('restore', async (folder) => {
-    const path = join(folder, 'backup')
-    await pipeline(process.stdin, createWriteStream(path, {mode: 0o600}), {signal}).catch((error: unknown) => {
-      if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted; nothing was written.')
-      const text = `Standard input cannot be stored in ${folder}: ${describeErrno(error)}.`
-      throw new KvError('E_TEMP_FILE', text, 'Name a folder with more room in the variable TMPDIR.')
-    })
-    try {
-      if ((await backupHeader(path)) !== null) return await read([path])
-      const hint = 'Check the command that writes to the pipe. For files of Redis use kv import.'
-      throw new KvError('E_BACKUP', 'Standard input is empty, or is not a kv backup.', hint)
-    } catch (error) {
-      if (!(error instanceof KvError)) throw error
-      throw new KvError(error.code, error.message.replace(path, 'on standard input'), error.hint)
-    }
+  await using folder = await tempFolder('restore')
+  const path = join(folder.path, 'backup')
+  await pipeline(process.stdin, createWriteStream(path, {mode: 0o600}), {signal}).catch((error: unknown) => {
+    if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted; nothing was written.')
+    const text = `Standard input cannot be stored in ${folder.path}: ${describeErrno(error)}.`
+    throw new KvError('E_TEMP_FILE', text, 'Name a folder with more room in the variable TMPDIR.')
   })
+  try {
+    if ((await backupHeader(path)) !== null) return await read([path])
+    const hint = 'Check the command that writes to the pipe. For files of Redis use kv import.'
+    throw new KvError('E_BACKUP', 'Standard input is empty, or is not a kv backup.', hint)
+  } catch (error) {
+    if (!(error instanceof KvError)) throw error
+    throw new KvError(error.code, error.message.replace(path, 'on standard input'), error.hint)
+  }
 }
 
 async function readAll(contents: readonly Content[], choice: SourceChoice, all: Rebuilt[]): Promise<RestoreSource> {

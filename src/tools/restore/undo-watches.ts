@@ -40,7 +40,7 @@ export class UndoWatches {
     return this.#watched.filter(isBehind).map(([bucket]) => bucket)
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     clearInterval(this.#timer)
     for (const connection of this.#connections) connection.close()
   }

@@ -144,14 +144,10 @@ class Undo {
   /** Returns null if the undo is complete, and otherwise why it needs another round. */
   async #round(): Promise<KvError | null> {
     const [options, {state}] = [this.#options, this.#target]
-    const watches = new UndoWatches()
-    try {
-      if (this.#id !== undefined) await watches.begin(options.link, this.#id, bucketsOfEvents(this.#events, state))
-      const choice = {...options, ownId: this.#hasBegun ? this.#id : undefined}
-      return await withParts(choice, state, this.#events, (parts) => this.#use(parts, watches))
-    } finally {
-      watches.close()
-    }
+    using watches = new UndoWatches()
+    if (this.#id !== undefined) await watches.begin(options.link, this.#id, bucketsOfEvents(this.#events, state))
+    const choice = {...options, ownId: this.#hasBegun ? this.#id : undefined}
+    return await withParts(choice, state, this.#events, (parts) => this.#use(parts, watches))
   }
 
   async #use(parts: readonly Part[], watches: UndoWatches): Promise<KvError | null> {

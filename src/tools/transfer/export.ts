@@ -6,7 +6,7 @@ import {openContent, pathsIn} from '../../datalog/rebuild/open-content.ts'
 import {KvError} from '../../errors.ts'
 import {takeBackup, type BackupOptions} from '../backup/take-backup.ts'
 import {counted} from '../text/units.ts'
-import {withTempFolder} from './temp-folder.ts'
+import {tempFolder} from './temp-folder.ts'
 import type {RedisOptions} from '../../datalog/rebuild/redis-file.ts'
 
 const MAX_PAUSE_MS = 100
@@ -61,13 +61,12 @@ export async function exportFile(source: string, options: SourceOptions): Promis
 }
 
 /** Errors: E_TEMP_FILE; those of `takeBackup` and `exportFile`. */
-export function exportCluster(
+export async function exportCluster(
   backup: Pick<BackupOptions, 'link' | 'signal' | 'onProgress'>,
   options: SourceOptions,
 ): Promise<ExportResult> {
-  return withTempFolder('export', async (folder) => {
-    const path = join(folder, 'backup')
-    await takeBackup({...backup, path, maxPauseMs: MAX_PAUSE_MS, timeoutMs: TIMEOUT_MS})
-    return exportFile(path, options)
-  })
+  await using folder = await tempFolder('export')
+  const path = join(folder.path, 'backup')
+  await takeBackup({...backup, path, maxPauseMs: MAX_PAUSE_MS, timeoutMs: TIMEOUT_MS})
+  return await exportFile(path, options)
 }

@@ -52,22 +52,19 @@ export async function importFiles(options: ImportOptions): Promise<ImportResult>
   const {link, signal, isOfCluster} = options
   const state = await link.state()
   requireSettled(state)
+  using held = new DisposableStack()
   const files: RedisData[] = []
-  try {
-    for (const path of options.paths) files.push(await RedisData.open(path, signal))
-    const naming = {isOfCluster, databaseTags: state.databaseTags, spread: state.spread, expiredAt: Date.now()}
-    const sizes = new KeySizes()
-    const checked = await check(files, naming, sizes, options)
-    const findings = checked.map((one) => one.findings)
-    await requireDatabases(state, link, Math.max(...findings.map(({databases}) => databases.length)))
-    await requireRoom(state, link, sizes.bytes)
-    const kept = options.isDryRun ? {kept: 0, keptLibraries: 0, evicted: 0} : await write(checked, naming, options)
-    const hasDatabases = state.members.some(({standalonePort}) => standalonePort)
-    const remarks = [...new Set(findings.flatMap((one) => one.remarks(isOfCluster, hasDatabases)))]
-    return {...kept, findings, remarks, bytes: sizeOf(files), memoryBytes: sizes.bytes.reduce((sum, one) => sum + one)}
-  } finally {
-    for (const file of files) file.close()
-  }
+  for (const path of options.paths) files.push(held.adopt(await RedisData.open(path, signal), (file) => file.close()))
+  const naming = {isOfCluster, databaseTags: state.databaseTags, spread: state.spread, expiredAt: Date.now()}
+  const sizes = new KeySizes()
+  const checked = await check(files, naming, sizes, options)
+  const findings = checked.map((one) => one.findings)
+  await requireDatabases(state, link, Math.max(...findings.map(({databases}) => databases.length)))
+  await requireRoom(state, link, sizes.bytes)
+  const kept = options.isDryRun ? {kept: 0, keptLibraries: 0, evicted: 0} : await write(checked, naming, options)
+  const hasDatabases = state.members.some(({standalonePort}) => standalonePort)
+  const remarks = [...new Set(findings.flatMap((one) => one.remarks(isOfCluster, hasDatabases)))]
+  return {...kept, findings, remarks, bytes: sizeOf(files), memoryBytes: sizes.bytes.reduce((sum, one) => sum + one)}
 }
 
 function sizeOf(files: readonly RedisData[]): number {

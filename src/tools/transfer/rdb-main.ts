@@ -16,7 +16,7 @@ import {KvError} from '../../errors.ts'
 import {ClusterLink} from '../cluster/cluster-link.ts'
 import {formatBytes} from '../text/units.ts'
 import {exportCluster} from './export.ts'
-import {withTempFolder} from './temp-folder.ts'
+import {tempFolder} from './temp-folder.ts'
 import type {RdbOrder} from '../../rdb/order.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 
@@ -63,17 +63,16 @@ async function send(order: RdbOrder, signal: AbortSignal): Promise<void> {
     return reply(bytes.length, [bytes])
   }
   const access = {user: NODE_USER, password: order.password, tls: order.tls}
-  const link = new ClusterLink([order.node], access)
+  using link = new ClusterLink([order.node], access)
   const buckets = order.buckets === undefined ? undefined : new Set(parseBuckets(order.buckets))
-  await withTempFolder('rdb', async (folder) => {
-    const state = await link.state()
-    requireMemory(state, order)
-    if (buckets) requireAtRest(state)
-    const path = join(folder, 'dump.rdb')
-    const options = {path, buckets, isOfCluster: buckets !== undefined, fieldExpiry: 'as-needed', signal} as const
-    const {bytes} = await exportCluster({link, signal, onProgress: () => undefined}, options)
-    await reply(bytes, createReadStream(path))
-  }).finally(() => link.close())
+  await using folder = await tempFolder('rdb')
+  const state = await link.state()
+  requireMemory(state, order)
+  if (buckets) requireAtRest(state)
+  const path = join(folder.path, 'dump.rdb')
+  const options = {path, buckets, isOfCluster: buckets !== undefined, fieldExpiry: 'as-needed', signal} as const
+  const {bytes} = await exportCluster({link, signal, onProgress: () => undefined}, options)
+  await reply(bytes, createReadStream(path))
 }
 
 giveWayToNode()

@@ -161,23 +161,19 @@ export class ReplicaLink {
     const total = endMark === null ? Number(head.slice(1)) : Infinity
     if (!head.startsWith('$') || !(total > 0))
       throw new KvError('E_CONNECT', `${formatAddress(this.address)} sends no snapshot: ${printable(head)}`)
-    const file = await open(path, 'w', 0o600)
-    try {
-      let [done, tail] = [0, NOTHING]
-      while (done < total && !endMark?.equals(tail)) {
-        const chunk = Buffer.concat(await this.read())
-        const bytes = chunk.subarray(0, Math.min(chunk.length, total - done))
-        this.#unread(chunk.subarray(bytes.length))
-        await file.writeFile(bytes)
-        // The master sends nothing after the end mark until the snapshot is acknowledged.
-        if (endMark) tail = Buffer.concat([tail, bytes.subarray(-endMark.length)]).subarray(-endMark.length)
-        onProgress((done += bytes.length), endMark ? 0 : total)
-      }
-      await file.truncate(done - tail.length)
-      await file.datasync()
-    } finally {
-      await file.close()
+    await using file = await open(path, 'w', 0o600)
+    let [done, tail] = [0, NOTHING]
+    while (done < total && !endMark?.equals(tail)) {
+      const chunk = Buffer.concat(await this.read())
+      const bytes = chunk.subarray(0, Math.min(chunk.length, total - done))
+      this.#unread(chunk.subarray(bytes.length))
+      await file.writeFile(bytes)
+      // The master sends nothing after the end mark until the snapshot is acknowledged.
+      if (endMark) tail = Buffer.concat([tail, bytes.subarray(-endMark.length)]).subarray(-endMark.length)
+      onProgress((done += bytes.length), endMark ? 0 : total)
     }
+    await file.truncate(done - tail.length)
+    await file.datasync()
   }
 
   /** The source's WAIT counts this acknowledgement, so the bytes up to this offset must be on disk. */

@@ -192,18 +192,14 @@ export class ShardFollower {
       const {replicationId} = link.position
       if (replicationId !== spool.state!.replicationId) await spool.update({replicationId})
       link.acknowledge(spool.end)
-      const timer = setInterval(() => link.acknowledge(spool.end), ACK_MS)
-      try {
-        for (;;) {
-          const chunks = await link.read()
-          const gathering = chunks.some(({length}) => length >= BUSY_BYTES) ? sleep(GATHER_MS) : null
-          await spool.append(chunks)
-          link.acknowledge(spool.end)
-          this.wake()
-          await gathering
-        }
-      } finally {
-        clearInterval(timer)
+      using _acks = setInterval(() => link.acknowledge(spool.end), ACK_MS)
+      for (;;) {
+        const chunks = await link.read()
+        const gathering = chunks.some(({length}) => length >= BUSY_BYTES) ? sleep(GATHER_MS) : null
+        await spool.append(chunks)
+        link.acknowledge(spool.end)
+        this.wake()
+        await gathering
       }
     })
   }
