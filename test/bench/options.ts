@@ -17,7 +17,6 @@ export interface PartOptions {
   readonly keys?: number | undefined
   readonly minutes?: number | undefined
   readonly peerMinutes?: number | undefined
-  readonly cores?: number | undefined
   readonly kills?: number | undefined
   readonly only: RegExp
   readonly peers: readonly PeerName[]
@@ -36,7 +35,6 @@ export const FLAGS = {
   size: ['BYTES', 'load this much data, such as 5gb'],
   minutes: ['N', 'load kv for this long'],
   'peer-minutes': ['N', 'load the peer for this long'],
-  cores: ['N', 'compare this many cores with one'],
   kills: ['N', 'kill this many servers'],
   peers: ['LIST', 'compare with valkey, redis, valkey,redis (the default) or none'],
   kv: ['PATH', 'measure this built checkout of kv'],
@@ -76,7 +74,6 @@ export function parseCommandLine(args: string[]): CommandLine {
       isQuick: 'quick' in values,
       rounds: count('rounds'),
       keys: count('keys'),
-      cores: count('cores'),
       kills: count('kills'),
       bytes: read('size', 'a size such as 5gb', (text) => parseBytes(text) || null),
       minutes: read('minutes', 'a number above 0', positive),

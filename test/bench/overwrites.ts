@@ -117,12 +117,7 @@ function summary(results: readonly Result[]): string {
 }
 
 export async function runOverwrites(options: PartOptions): Promise<void> {
-  const {
-    isQuick,
-    keys = isQuick ? 20_000 : 1_000_000,
-    minutes = isQuick ? 0.2 : 30,
-    peerMinutes = minutes / 5,
-  } = options
+  const {isQuick, keys = isQuick ? 20_000 : 1_000_000, minutes = isQuick ? 0.2 : 5, peerMinutes = minutes / 5} = options
   const all = programsOf(options)
   const programs = all.filter((program) => program.isKv || program === all.find(({isKv}) => !isKv))
   const results: Result[] = []

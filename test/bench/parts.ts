@@ -21,7 +21,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     load: async () => (await import('./table/table.ts')).runTable,
   },
   overwrites: {
-    about: 'memory, disk and pauses during 30 minutes of overwrites at full speed',
+    about: 'memory, disk and pauses during five minutes of overwrites at full speed',
     flags: ['quick', 'minutes', 'peer-minutes', 'keys', 'peers', 'kv', 'before', 'out'],
     load: async () => (await import('./overwrites.ts')).runOverwrites,
   },
@@ -43,11 +43,6 @@ export const PARTS: Readonly<Record<string, Part>> = {
     peer: 'Valkey',
     load: async () => (await import('./log/follower.ts')).runFollower,
   },
-  collections: {
-    about: 'memory for each element of lists, sets, sorted sets and streams, and CPU of their reads',
-    flags: TABLE_FLAGS,
-    load: async () => (await import('./collections.ts')).runCollections,
-  },
   json: {
     about: "JSON documents and Bloom filters beside kv's own strings, and appends inside a large document",
     flags: ['rounds', 'only', 'kv'],
@@ -63,32 +58,10 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['rounds', 'keys', 'kv', 'peers'],
     load: async () => (await import('./search.ts')).runVectors,
   },
-  fsync: {
-    about: 'CPU and latency of a write with --fsync always',
-    flags: TABLE_FLAGS,
-    load: async () => (await import('./fsync.ts')).runFsync,
-  },
-  'lone-writer': {
-    about: 'CPU of three nodes for a replicated write from a single client',
-    flags: TABLE_FLAGS,
-    load: async () => (await import('./lone-writer.ts')).runLoneWriter,
-  },
-  latency: {
-    about: 'tail latency with 5 M keys at half load',
-    flags: ['rounds', 'keys'],
-    peer: 'Redis',
-    load: async () => (await import('./latency.ts')).runLatency,
-  },
   keys: {
     about: "kv keys on 5 M keys: its total beside used_memory, and other clients' p99",
     flags: ['rounds', 'keys'],
     load: async () => (await import('./key-report.ts')).runKeyReport,
-  },
-  'hand-over': {
-    about: 'the time from a push until one of 1,000 clients in BLPOP has the element',
-    flags: ['rounds'],
-    peer: 'Redis',
-    load: async () => (await import('./hand-over.ts')).runHandOver,
   },
   'scripts calls': {
     about: 'CPU of a rate limiter and of a lock in Lua',
@@ -147,27 +120,6 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['quick', 'before'],
     load: async () => (await import('./cluster/busy.ts')).runBusy,
   },
-  'cluster hot-move': {
-    about: 'the move of a bucket that is written at full speed',
-    flags: ['quick', 'rounds'],
-    load: async () => (await import('./cluster/hot-move.ts')).runHotMove,
-  },
-  'cluster replication': {
-    about: 'what synchronous replication costs in throughput and latency',
-    flags: ['quick', 'rounds'],
-    peer: 'Redis',
-    load: async () => (await import('./cluster/replication.ts')).runReplication,
-  },
-  'cluster large-bucket': {
-    about: 'move, snapshot, restart and replay of one bucket with many keys',
-    flags: ['quick', 'size'],
-    load: async () => (await import('./cluster/large-bucket.ts')).runLargeBucket,
-  },
-  'cluster large-list': {
-    about: 'the same for one large list',
-    flags: ['quick', 'size'],
-    load: async () => (await import('./cluster/large-bucket.ts')).runLargeList,
-  },
   'standalone hop': {
     about: "CPU of the standalone port, on the database's master and one hop away",
     flags: ['rounds'],
@@ -223,31 +175,6 @@ export const PARTS: Readonly<Record<string, Part>> = {
     peer: 'Redis',
     load: async () => (await import('./security.ts')).runTls,
   },
-  'log cost': {
-    about: 'what a data-log node costs the masters',
-    flags: ['quick', 'rounds'],
-    load: async () => (await import('./log/cost.ts')).runCost,
-  },
-  'log sustained': {
-    about: 'how fast one data-log node writes',
-    flags: ['quick'],
-    load: async () => (await import('./log/sustained.ts')).runSustained,
-  },
-  'log content': {
-    about: 'compaction and replay of a data log',
-    flags: ['quick'],
-    load: async () => (await import('./log/content.ts')).runContent,
-  },
-  'log restart': {
-    about: 'the restart of a data-log node',
-    flags: ['quick', 'rounds'],
-    load: async () => (await import('./log/restart.ts')).runRestart,
-  },
-  return: {
-    about: 'the bytes that a node receives when it comes back with its disk',
-    flags: ['quick', 'keys'],
-    load: async () => (await import('./return.ts')).runReturn,
-  },
   'rolling-restart': {
     about: 'time, bytes and losses of a rolling restart of three nearly full nodes under writes',
     flags: ['quick', 'size', 'before'],
@@ -267,11 +194,6 @@ export const PARTS: Readonly<Record<string, Part>> = {
     about: 'the time to undo the flush of a million keys, in each kind of database',
     flags: ['keys'],
     load: async () => (await import('./standalone/procedures.ts')).runUndo,
-  },
-  cores: {
-    about: 'throughput of `kv node start --cores`',
-    flags: ['rounds', 'cores'],
-    load: async () => (await import('./cores.ts')).runCores,
   },
   client: {
     about: 'the client library beside ioredis',

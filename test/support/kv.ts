@@ -1,21 +1,17 @@
 /**
- * kv under test, in three shapes:
+ * kv under test, in two shapes:
  *
  *   startKv()          in this process: quick, and a debugger sees both sides
  *   startKvChild()     the same node in a process of its own: crashes, memory and CPU are its own
- *   startKvCommand()   `./bin/kv node start` as a user types it: black box
  */
 import {fileURLToPath} from 'node:url'
 import type {NodeOptions} from '../../src/node/options.ts'
 import {startChild, type Child} from './child.ts'
 import {startNode} from '../../src/node/node.ts'
-import {REPO_ROOT} from './paths.ts'
-import {freePort} from './ports.ts'
-import {rawConnection} from './raw-connection.ts'
 import type {TestServer} from './server.ts'
 import {waitFor} from './wait.ts'
 
-export {REPO_ROOT}
+export {REPO_ROOT} from './paths.ts'
 
 const HOST = '127.0.0.1'
 
@@ -61,24 +57,6 @@ export async function startKvChild(options: Partial<NodeOptions> = {}): Promise<
       return match === null ? undefined : Number(match[1])
     })
     return served(child, port)
-  } catch (error) {
-    await child.stop()
-    throw error
-  }
-}
-
-export async function startKvCommand(flags: readonly string[] = []): Promise<TestServer & {readonly child: Child}> {
-  const port = await freePort()
-  const child = startChild(`${REPO_ROOT}/bin/kv`, ['node', 'start', '--host', HOST, '--port', String(port), ...flags])
-  try {
-    await waitFor('kv node start accepts connections', async () => {
-      refuseDead(child)
-      return rawConnection(port).then(
-        (connection) => (connection.close(), true),
-        () => false,
-      )
-    })
-    return {...served(child, port), child}
   } catch (error) {
     await child.stop()
     throw error

@@ -25,7 +25,6 @@ export interface Case {
   readonly command: readonly string[]
   /** In one round, which takes about 0.4 s. */
   readonly requests: number
-  readonly warmUpRounds?: number
   /** RANDOM is below this. */
   readonly range?: number
   /** Creates what the command reads or removes. */
@@ -37,8 +36,6 @@ export interface Setup {
   readonly hasLog: boolean
   readonly clients: number
   readonly pipeline: number
-  /** Starts the servers of one program. Clients talk to the first. */
-  readonly start?: (start: typeof Server.start, program: Program) => Promise<Server[]>
   readonly note: string
 }
 
@@ -122,7 +119,7 @@ async function measure(groups: readonly Server[][], setup: Setup, one: Case, {op
   const requests = options.isQuick ? one.requests / QUICK_DIVISOR : one.requests
   for (const servers of groups) {
     const {port, program} = servers[0]!
-    const warmUpRounds = program.isKv ? (one.warmUpRounds ?? WARM_UP_ROUNDS) : 1
+    const warmUpRounds = program.isKv ? WARM_UP_ROUNDS : 1
     await ask(port, 'FLUSHALL', 'SYNC')
     one.prepare?.(port, (warmUpRounds + rounds) * requests)
     await sample(servers, setup, one, warmUpRounds * requests)
@@ -136,15 +133,16 @@ async function measure(groups: readonly Server[][], setup: Setup, one: Case, {op
   return samples.map(average)
 }
 
-export function cpuSection(setup: Setup, cases: readonly Case[]): Section {
+function cpuSection(setup: Setup, cases: readonly Case[]): Section {
   const rowOf = ({name, wanted}: Case): Row => ({name: `${setup.name}: ${name}`, unit: 'µs', wanted})
-  const startGroup = setup.start ?? (async (start, program) => [await start(program, {hasLog: setup.hasLog})])
   return {
     rows: cases.map(rowOf),
     measure: (run) =>
       withServers(async (start) => {
         run.note(setup.note)
-        const groups = await Promise.all(run.programs.map((program) => startGroup(start, program)))
+        const groups = await Promise.all(
+          run.programs.map(async (program) => [await start(program, {hasLog: setup.hasLog})]),
+        )
         for (const one of cases) {
           if (run.wants(rowOf(one))) run.report(rowOf(one), await measure(groups, setup, one, run))
         }
@@ -158,15 +156,6 @@ const note =
   'With the journal (`appendonly yes` for the peers) it is the mean, so that rewrites count.'
 
 export const IN_MEMORY_SETUP: Setup = {name: 'CPU in memory', hasLog: false, clients: 50, pipeline: 16, note}
-
-export const REPLICATED_SETUP: Setup = {
-  name: 'CPU of three nodes',
-  hasLog: true,
-  clients: 50,
-  pipeline: 1,
-  start: startReplicated,
-  note: 'Three nodes: clients write to the master, and the CPU of all nodes counts. Each has its journal on. The peers run a master and an asynchronous replica.',
-}
 
 export const CPU_SECTIONS = [
   cpuSection({...IN_MEMORY_SETUP, name: 'CPU with the journal', hasLog: true}, WITH_LOG),

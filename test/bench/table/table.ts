@@ -48,7 +48,7 @@ export function cellsOf(row: Row, programs: readonly Program[], figures: readonl
 }
 
 /** Measures the rows that `--only` selects, and prints them as one table. */
-export async function printSections(all: readonly Section[], options: PartOptions): Promise<void> {
+async function printSections(all: readonly Section[], options: PartOptions): Promise<void> {
   const wants = ({name}: Row): boolean => options.only.test(name)
   const sections = all.filter(({rows}) => rows.some(wants))
   if (sections.length === 0) {
