@@ -5,27 +5,28 @@
  * Old keys are deleted only when their copies are on the disks. Online that is once, at the end; offline it is after
  * each megabyte, which needs little spare memory.
  */
-import {setImmediate as nextTurn} from 'node:timers/promises'
-import {LEVEL_SPREAD, LEVEL_SPREAD_RECORDS, spreadDatabase, type SpreadPhase} from '../../base/spread.ts'
+import {spreadDatabase, type SpreadPhase} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {KvError} from '../../errors.ts'
 import {unfinishedText} from '../../datalog/rebuild/unfinished-spread.ts'
-import {filledBuckets, requireLevel, spreadKeyCount, syncLogs} from '../cluster/target-room.ts'
+import {filledBuckets, spreadKeyCount, syncLogs} from '../cluster/target-room.ts'
 import {ReplayTarget} from '../replay/target.ts'
-import {ReplayWindow, eachAtMost} from '../replay/window.ts'
+import {sendAll} from '../cluster/bulk-writer.ts'
 import {Mirror} from './mirror.ts'
-import {OldKeys, WORKERS} from './old-keys.ts'
+import {OldKeys} from './old-keys.ts'
 import {Packer, namesIn, type Parcel} from './parcels.ts'
 import {SpreadCheck, type Checked} from './spread-check.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 
 const SYNC_MS = 60_000
-/** Replies are read each time this many bytes were sent, so that nodes work while the next requests are built. */
-const TURN_BYTES = 256 * 1024
+/** The limit for requests that move or delete keys. */
+const FEW = {atOnce: 64}
 /** Offline, the old keys are deleted whenever so many bytes are copied. */
 const MOVE_BYTES = 1024 * 1024
 /** Writes pause for about this multiple of the check's duration. The check reads all keys on the same machines. */
-const WAIT_FACTORS = {copy: 1.2, move: 4, keyByKey: 15}
+const WAIT_FACTORS = {copy: 1.2, move: 4}
+/** Deleting a copy by its name costs about as much as listing this many keys of the cluster port. */
+const DROP_COST_KEYS = 15
 
 export type SpreadStep = 'read' | 'check' | 'copy' | 'move' | 'undo'
 
@@ -45,7 +46,7 @@ export interface SpreadResult {
 }
 
 /**
- * Errors: E_LEVEL, E_NOT_FOUND, E_TARGET, E_REFUSED before anything changes; E_PARTIAL or E_INTERRUPTED after; those of
+ * Errors: E_NOT_FOUND, E_TARGET, E_REFUSED before anything changes; E_PARTIAL or E_INTERRUPTED after; those of
  * the connection.
  */
 export function spread(options: SpreadOptions): Promise<SpreadResult> {
@@ -60,7 +61,6 @@ export function abortSpread(options: SpreadOptions): Promise<void> {
 async function withRun<T>(options: SpreadOptions, work: (run: Run) => Promise<T>): Promise<T> {
   const {link, database, signal} = options
   const state = await link.state()
-  requireLevel(state, LEVEL_SPREAD)
   const other = spreadDatabase(state) ?? database
   if (other !== database) {
     const text = `Database ${other} is spread already, and a cluster can have only one spread database.`
@@ -81,7 +81,6 @@ class Run {
   readonly #old: OldKeys
   readonly #mirror: Mirror
   readonly #check: SpreadCheck
-  readonly #takesRecords: boolean
   #phase: SpreadPhase | 'none'
   #done = 0
   #closedMs = 0
@@ -92,7 +91,6 @@ class Run {
     this.#old = old
     this.#mirror = mirror
     this.#check = new SpreadCheck(options, state, old, mirror)
-    this.#takesRecords = state.level! >= LEVEL_SPREAD_RECORDS
     this.#phase = state.spread?.phase ?? 'none'
   }
 
@@ -116,7 +114,7 @@ class Run {
     await this.#catchUp(total)
     await this.#check.names(databases)
     const keys = await this.#check.sizes((done) => onProgress('check', done, total))
-    const factor = WAIT_FACTORS[!this.#takesRecords ? 'keyByKey' : isOffline ? 'move' : 'copy']
+    const factor = WAIT_FACTORS[isOffline ? 'move' : 'copy']
     if (keys > 0) await confirm(keys, factor * (performance.now() - beganMs))
     await this.#catchUp(total)
   }
@@ -170,7 +168,7 @@ class Run {
   }
 
   async *#parcels(): AsyncGenerator<Parcel> {
-    const packer = new Packer(this.#mirror.store, this.#takesRecords)
+    const packer = new Packer(this.#mirror.store)
     for await (const bucket of this.#mirror.each()) {
       for (const parcel of packer.parcels(bucket)) {
         if (this.#options.signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
@@ -180,22 +178,9 @@ class Run {
   }
 
   async #copy(total: number): Promise<void> {
-    const window = new ReplayWindow(0)
     const count = (keys: number): void => this.#options.onProgress('copy', (this.#done += keys), total)
-    let turnBytes = 0
-    try {
-      for await (const parcel of this.#parcels()) {
-        const {bytes, keys} = parcel
-        if (window.isClosed(bytes)) await window.admit(bytes)
-        window.begin(
-          bytes,
-          this.#old.copy(parcel).then(() => count(keys)),
-        )
-        if ((turnBytes += bytes) > TURN_BYTES) turnBytes = await nextTurn(0)
-      }
-    } finally {
-      await window.drain()
-    }
+    const copy = (parcel: Parcel): Promise<void> => this.#old.copy(parcel).then(() => count(parcel.keys))
+    await sendAll(this.#parcels(), copy, {bytesOf: ({bytes}) => bytes})
     await this.#sync(total)
   }
 
@@ -220,17 +205,17 @@ class Run {
 
   async #moveParcels(parcels: readonly Parcel[], refusals: ReplyError[], total: number): Promise<void> {
     const copied: Parcel[] = []
-    await eachAtMost(WORKERS, parcels, (parcel) =>
+    const copy = (parcel: Parcel): Promise<void> =>
       this.#old.copy(parcel).then(
         () => void copied.push(parcel),
         (error: unknown) => {
           if (!(error instanceof ReplyError && error.word === 'OOM')) throw error
           refusals[0] = error
         },
-      ),
-    )
+      )
+    await sendAll(parcels, copy, FEW)
     await this.#sync(copied.length)
-    await eachAtMost(WORKERS, copied, (parcel) => this.#old.drop(namesIn(parcel)))
+    await sendAll(copied, (parcel) => this.#old.drop(namesIn(parcel)), FEW)
     this.#done = copied.reduce((sum, {keys}) => sum + keys, this.#done)
     this.#options.onProgress('move', this.#done, total)
   }
@@ -259,10 +244,10 @@ class Run {
     const old = this.#old
     const [oldKeys, portKeys] = await Promise.all([old.count(), spreadKeyCount(this.#state, link)])
     const count = (keys: number): void => onProgress('undo', (this.#done += keys), Math.min(oldKeys, portKeys))
-    if (this.#takesRecords && portKeys < WAIT_FACTORS.keyByKey * oldKeys)
-      return eachAtMost(WORKERS, [...(await filledBuckets(link))], (bucket) => old.dropCopiesIn(bucket).then(count))
+    if (portKeys < DROP_COST_KEYS * oldKeys)
+      return sendAll(await filledBuckets(link), (bucket) => old.dropCopiesIn(bucket).then(count), FEW)
     for await (const names of old.pages()) {
-      await eachAtMost(WORKERS, names, (name) => old.dropCopy(name))
+      await sendAll(names, (name) => old.dropCopy(name), FEW)
       count(names.length)
     }
   }

@@ -2,18 +2,18 @@
  * The cluster, as `kv restore` talks to it (core/commands/internal/restore/). Every request may be sent again, so each
  * one outlasts a failover.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'
 import {ReplayTarget} from '../replay/target.ts'
-import {ReplayWindow} from '../replay/window.ts'
+import {argumentsOf, sendAll} from '../cluster/bulk-writer.ts'
 import {KvError} from '../../errors.ts'
 import {keyOfBucket} from '../../protocol/migration.ts'
-import {LEVEL_RESTORE, type Restore, type RestoreOutlook} from '../../protocol/restore.ts'
+import type {Restore, RestoreOutlook} from '../../protocol/restore.ts'
+import {retry} from '../cluster/retry.ts'
 import {isPassing, newId} from '../migrate/target.ts'
-import {requireLevel, spreadKeyCount} from '../cluster/target-room.ts'
+import {spreadKeyCount} from '../cluster/target-room.ts'
 import type {UndoStep} from '../../protocol/undo.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
@@ -21,8 +21,6 @@ import type {ClusterLink} from '../cluster/cluster-link.ts'
 import type {StoredIndex} from '../../base/search/stored-index.ts'
 
 const RETRY_MS = 100
-/** No argument is larger. */
-const PIECE_BYTES = 256 * 1024 * 1024
 
 export interface TargetOptions {
   readonly link: ClusterLink
@@ -47,11 +45,10 @@ export class RestoreTarget {
     this.keys = keys
   }
 
-  /** Runs `work`, and closes the connections. Errors: also E_LEVEL, E_TARGET. */
+  /** Runs `work`, and closes the connections. Errors: also E_TARGET. */
   static async with<T>(options: TargetOptions, work: (target: RestoreTarget) => Promise<T>): Promise<T> {
     const {link, timeoutMs, signal} = options
     const state = await link.state()
-    requireLevel(state, LEVEL_RESTORE)
     const others = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
     const keys = await ReplayTarget.connect([link.address, ...others], {
       access: link.access,
@@ -103,34 +100,20 @@ export class RestoreTarget {
   /** By bucket. */
   async digests(buckets: readonly number[]): Promise<Map<number, string>> {
     const digests = new Map<number, string>()
-    await this.#each(
-      buckets,
-      async (bucket) => void digests.set(bucket, replyText(await this.#fill(bucket, 'DIGEST'))!),
-    )
+    await sendAll(buckets, async (bucket) => digests.set(bucket, replyText(await this.#fill(bucket, 'DIGEST'))!))
     return digests
   }
 
   clear(buckets: readonly number[]): Promise<void> {
-    return this.#each(buckets, async (bucket) => void (await this.#fill(bucket, 'CLEAR')))
+    return sendAll(buckets, (bucket) => this.#fill(bucket, 'CLEAR'))
   }
 
   async load(bucket: number, records: Buffer): Promise<void> {
-    const pieces: Buffer[] = []
-    for (let at = 0; at < records.length; at += PIECE_BYTES) pieces.push(records.subarray(at, at + PIECE_BYTES))
-    await this.#fill(bucket, 'LOAD', ...pieces)
+    await this.#fill(bucket, 'LOAD', ...argumentsOf(records))
   }
 
   get #revision(): string {
     return String(this.restore?.revision ?? 0)
-  }
-
-  async #each(buckets: readonly number[], work: (bucket: number) => Promise<void>): Promise<void> {
-    const window = new ReplayWindow(0)
-    for (const bucket of buckets) {
-      if (window.isClosed(0)) await window.admit(0)
-      window.begin(0, work(bucket))
-    }
-    await window.drain()
   }
 
   async #fill(bucket: number, ...args: (string | number | Buffer)[]): Promise<Reply> {
@@ -143,16 +126,12 @@ export class RestoreTarget {
     return this.#call(['KVRESTORE', ...args])
   }
 
-  async #call(args: readonly string[]): Promise<Reply> {
+  #call(args: readonly string[]): Promise<Reply> {
     const {link, timeoutMs, signal} = this.#options
-    for (const endMs = performance.now() + timeoutMs; ; await sleep(RETRY_MS)) {
-      try {
-        return await link.call(args)
-      } catch (error) {
-        if (isPassing(error) && performance.now() < endMs && !signal.aborted) continue
-        if (!(error instanceof ReplyError && error.word === 'NOPERM')) throw error
-        throw new ReplyError(error.message, 'A restore needs a user with +@all and all keys: --user NAME.')
-      }
-    }
+    const retries = {canRetry: isPassing, timeoutMs, pauseMsMax: RETRY_MS, signal}
+    return retry(() => link.call(args), retries).catch((error: unknown) => {
+      if (!(error instanceof ReplyError && error.word === 'NOPERM')) throw error
+      throw new ReplyError(error.message, 'A restore needs a user with +@all and all keys: --user NAME.')
+    })
   }
 }

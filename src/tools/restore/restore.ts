@@ -9,11 +9,10 @@
  * the source, so this process keeps no state. Another run with the same source takes the restore over, compares the
  * checksum of each bucket, and writes those that differ.
  */
-import {setImmediate as nextTurn} from 'node:timers/promises'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {SPREAD_TAG, bucketsOfTag, tagOfDatabase} from '../../base/spread.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {ReplayWindow} from '../replay/window.ts'
+import {sendAll} from '../cluster/bulk-writer.ts'
 import {EMPTY_DIGEST, RestoreContent, type Measures} from '../../datalog/restore/restore-content.ts'
 import {KvError} from '../../errors.ts'
 import {STDIN} from '../../redis-files/file-bytes.ts'
@@ -21,19 +20,14 @@ import {restoreInWords, type Restore, type RestoreOutlook} from '../../protocol/
 import {shortRanges} from '../text/ranges.ts'
 import {counted} from '../text/units.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
-import {requireDatabases, syncLogs, requireLevel} from '../cluster/target-room.ts'
+import {requireDatabases, syncLogs} from '../cluster/target-room.ts'
 import {tagUsersOf} from '../../base/keys/key-owner.ts'
 import {ownersIn} from '../../record/catalog.ts'
 import {catalogOf, checkCatalog, databaseRemarks} from './restore-catalog.ts'
 import {evictsAtLimit, lackOfRoom, placeLargeBuckets, tooSmall, untilAtRest} from './restore-room.ts'
 import {withRestoreSource, type RestoreSource, type SourceChoice} from './restore-source.ts'
 import {RestoreTarget, type TargetOptions} from './restore-target.ts'
-import {LEVEL_MODULE_TYPES} from '../../base/feature-level.ts'
-import {isModuleType} from '../../base/modules.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
-
-/** Replies are read each time this many bytes were sent, so that nodes work while the next requests are built. */
-const TURN_BYTES = 256 * 1024
 
 export interface RestoreOptions extends SourceChoice, TargetOptions {
   /** The database that gets the keys of `database`. Default: the one with the same number. */
@@ -70,7 +64,7 @@ export interface RestoreResult {
 }
 
 /**
- * Errors: E_USAGE, E_LEVEL, E_TARGET, E_RESTORE, E_INTERRUPTED, and those of the files and the connection. Each says
+ * Errors: E_USAGE, E_TARGET, E_RESTORE, E_INTERRUPTED, and those of the files and the connection. Each says
  * what is left in the cluster.
  */
 export function restore(options: RestoreOptions): Promise<RestoreResult> {
@@ -158,7 +152,6 @@ class Run {
     const {into, isWriting: isResumed} = this.#restore
     const outlook = into ? null : await checkCatalog(target, source, options.allowsOpen)
     const measures = await this.#content.measure((share) => options.onProgress('read', share, 1))
-    if ([...measures.types].some(isModuleType)) requireLevel(target.state, LEVEL_MODULE_TYPES)
     const remarks = [...source.remarks, ...(into ? [] : await databaseRemarks(target, options.link, source, measures))]
     if (!isResumed) remarks.push(...(await this.#makeRoom(measures)))
     const [keys, memoryBytes] = [sum(measures.keys), sum(measures.bytes)]
@@ -232,23 +225,19 @@ class Run {
   }
 
   async #write({keys}: Measures, buckets: readonly number[]): Promise<void> {
-    const window = new ReplayWindow(0)
     const total = sum(keys)
     let done = total - sum(buckets.map((bucket) => keys[bucket]!))
     let last = {bucket: -1, sent: Promise.resolve()}
-    let turnBytes = 0
-    for await (const {bucket, records, keys: count} of this.#content.requests(buckets)) {
-      if (window.isClosed(records.length)) await window.admit(records.length)
+    const send = ({bucket, records, keys: count}: {bucket: number; records: Buffer; keys: number}): Promise<void> => {
       // One request of a bucket at a time: a repeated one must not overtake the next.
       const sent = (bucket === last.bucket ? last.sent : Promise.resolve()).then(async () => {
         await this.#target.load(bucket, records)
         this.#options.onProgress('write', (done += count), total)
       })
       last = {bucket, sent}
-      window.begin(records.length, sent)
-      if ((turnBytes += records.length) > TURN_BYTES) turnBytes = await nextTurn(0)
+      return sent
     }
-    await window.drain()
+    await sendAll(this.#content.requests(buckets), send, {bytesOf: ({records}) => records.length})
   }
 
   async #verify({digests}: Measures): Promise<void> {
