@@ -1,13 +1,13 @@
 /**
  * One run of the load generator. It finds the masters, loads the keys that the reads will ask for, and then measures.
- * Each lane talks to one master and uses only its keys, so no request is redirected. While buckets move, a cluster
- * client follows the redirected requests, and its map tells the lanes where to go.
+ * Each client talks to one master and uses only its keys, so no request is redirected. While buckets move, a router
+ * follows the redirected requests, and its map tells the clients where to go.
  */
 import type {Address} from '../../base/address.ts'
 import {Router} from '../../client/routing/router.ts'
 import {KvError} from '../../errors.ts'
 import {drive, type DriveOptions, type DriveOutcome} from './drive.ts'
-import {Lane, type Follow} from './lane.ts'
+import {BenchClient, type Follow} from './bench-client.ts'
 import {loadsFor, type OperationName, type Share} from './mix.ts'
 import {bytesOfRun, deleteKeys, prefixForAllMasters, requireRoom} from './own-keys.ts'
 import {Placement} from './placement.ts'
@@ -15,7 +15,7 @@ import {LoadSource, makeValue, MixSource, requestArgs, type KeySpace, type Reque
 import {Stats} from './stats.ts'
 import type {Access} from '../../client/connection/access.ts'
 
-/** The most requests in flight on one lane: while loading, and at a fixed rate when the server falls behind. */
+/** The most requests in flight on one client: while loading, and at a fixed rate when the server falls behind. */
 const LOAD_PIPELINE = 64
 const OPEN_LOOP_IN_FLIGHT_MAX = 65_536
 
@@ -66,50 +66,50 @@ export interface BenchOutcome extends DriveOutcome {
 interface Bench {
   readonly plan: BenchPlan
   readonly watch: BenchWatch
-  readonly client: Router
+  readonly router: Router
   readonly clients: number
   readonly value: Buffer
 }
 
 /** Errors: those of `Router.connect`, E_REFUSED, and E_CLOSED_MAYBE or E_TIMEOUT while loading. */
 export async function runBench(asked: BenchPlan, watch: BenchWatch): Promise<BenchOutcome> {
-  const client = await Router.connect(asked.nodes, {...asked.access, db: asked.db})
-  const prefix = asked.isTemporary ? prefixForAllMasters(client.map, asked) : asked.space.prefix
+  const router = await Router.connect(asked.nodes, {...asked.access, db: asked.db})
+  const prefix = asked.isTemporary ? prefixForAllMasters(router.map, asked) : asked.space.prefix
   const plan = {...asked, space: {...asked.space, prefix}}
   let hasWritten = false
   try {
-    const masters = client.map.masters.length
+    const masters = router.map.masters.length
     if (masters === 0) throw new KvError('E_CONNECT', 'No node serves any bucket.')
-    if (plan.checksRoom) await requireRoom(client, plan)
+    if (plan.checksRoom) await requireRoom(router, plan)
     hasWritten = bytesOfRun(plan) > 0
     const clients = Math.max(plan.clients, masters)
-    const bench: Bench = {plan, watch, client, clients, value: makeValue(plan.valueBytes)}
+    const bench: Bench = {plan, watch, router, clients, value: makeValue(plan.valueBytes)}
     const {script} = plan.space
     // Each master of a Redis cluster has its own scripts.
     if (script)
-      for (const master of client.map.masters)
-        await (await client.connectionTo(master)).call(['SCRIPT', 'LOAD', script.source])
+      for (const master of router.map.masters)
+        await (await router.connectionTo(master)).call(['SCRIPT', 'LOAD', script.source])
     for (const name of plan.isLoading ? loadsFor(plan.mix) : []) await load(bench, name)
     const stats = new Stats(plan.mix.length)
     const outcome = await measure(bench, stats)
-    return {...outcome, stats, masters: client.map.servingIndexes().size, clients}
+    return {...outcome, stats, masters: router.map.servingIndexes().size, clients}
   } finally {
     if (plan.isTemporary && hasWritten)
-      await deleteKeys(client, prefix).catch((error: unknown) => watch.onKeysLeft?.(prefix, error as Error))
-    await client.close()
+      await deleteKeys(router, prefix).catch((error: unknown) => watch.onKeysLeft?.(prefix, error as Error))
+    await router.close()
   }
 }
 
 async function load(bench: Bench, name: OperationName): Promise<void> {
-  const {plan, watch, client, clients} = bench
-  const placement = new Placement(client.map, plan.space, [name], clients)
-  const sources = Array.from({length: clients}, (_, lane) => {
-    const [elements] = placement.choiceOf(lane)
-    return new LoadSource(name, plan.space, bench.value, {elements, ...placement.partOf(lane)})
+  const {plan, watch, router, clients} = bench
+  const placement = new Placement(router.map, plan.space, [name], clients)
+  const sources = Array.from({length: clients}, (_, client) => {
+    const [elements] = placement.choiceOf(client)
+    return new LoadSource(name, plan.space, bench.value, {elements, ...placement.partOf(client)})
   })
   const stats = new Stats(1)
   const outcome = await drive({
-    ...lanesOf(bench, {names: [name], placement, sources, stats, inFlightMax: LOAD_PIPELINE}),
+    ...clientsOf(bench, {names: [name], placement, sources, stats, inFlightMax: LOAD_PIPELINE}),
     pipeline: LOAD_PIPELINE,
     requests: Infinity,
     durationMs: Infinity,
@@ -118,7 +118,7 @@ async function load(bench: Bench, name: OperationName): Promise<void> {
     isLossFatal: true,
     signal: watch.signal,
     onTick: (elapsedMs) => {
-      placement.update(client.map)
+      placement.update(router.map)
       watch.onProgress({phase: 'load', elapsedMs, stats, total: plan.space.size})
     },
   })
@@ -129,16 +129,16 @@ async function load(bench: Bench, name: OperationName): Promise<void> {
 }
 
 function measure(bench: Bench, stats: Stats): Promise<DriveOutcome> {
-  const {plan, watch, client, clients, value} = bench
+  const {plan, watch, router, clients, value} = bench
   const names = plan.mix.map(({name}) => name)
-  const placement = new Placement(client.map, plan.space, names, clients)
+  const placement = new Placement(router.map, plan.space, names, clients)
   const sources = Array.from(
     {length: clients},
-    (_, lane) => new MixSource(plan.mix, plan.space, value, placement.choiceOf(lane)),
+    (_, client) => new MixSource(plan.mix, plan.space, value, placement.choiceOf(client)),
   )
   const inFlightMax = plan.ratePerSecond === undefined ? plan.pipeline : OPEN_LOOP_IN_FLIGHT_MAX
   return drive({
-    ...lanesOf(bench, {names, placement, sources, stats, inFlightMax}),
+    ...clientsOf(bench, {names, placement, sources, stats, inFlightMax}),
     pipeline: plan.pipeline,
     requests: plan.requests,
     durationMs: plan.durationMs,
@@ -147,15 +147,15 @@ function measure(bench: Bench, stats: Stats): Promise<DriveOutcome> {
     isLossFatal: false,
     signal: watch.signal,
     onTick: (elapsedMs) => {
-      if (placement.update(client.map)) {
-        for (const [lane, source] of sources.entries()) source.choice = placement.choiceOf(lane)
+      if (placement.update(router.map)) {
+        for (const [client, source] of sources.entries()) source.choice = placement.choiceOf(client)
       }
       watch.onProgress({phase: 'run', elapsedMs, stats, total: plan.requests})
     },
   })
 }
 
-interface Lanes {
+interface Phase {
   readonly names: readonly OperationName[]
   readonly placement: Placement
   readonly sources: readonly RequestSource[]
@@ -163,27 +163,27 @@ interface Lanes {
   readonly inFlightMax: number
 }
 
-/** How one phase opens its lanes, at first and again. */
-function lanesOf(
-  {plan, client, clients, value}: Bench,
-  {names, placement, sources, stats, inFlightMax}: Lanes,
-): Pick<DriveOptions, 'laneCount' | 'openLane' | 'homeOf'> {
+/** How one phase opens its clients, at first and again. */
+function clientsOf(
+  {plan, router, clients, value}: Bench,
+  {names, placement, sources, stats, inFlightMax}: Phase,
+): Pick<DriveOptions, 'clientCount' | 'openClient' | 'homeOf'> {
   const follow: Follow = (operation, element) => {
     const {key, args} = requestArgs(plan.space, names[operation]!, element, value)
-    return client.send(args, key)
+    return router.send(args, key)
   }
-  const homeOf = (lane: number): Address => placement.homeOf(lane)
+  const homeOf = (client: number): Address => placement.homeOf(client)
   return {
-    laneCount: clients,
+    clientCount: clients,
     homeOf,
-    openLane: async (lane) => {
-      const address = homeOf(lane)
+    openClient: async (client) => {
+      const address = homeOf(client)
       try {
         const {access, db} = plan
-        return await Lane.open({address, access, db, source: sources[lane]!, stats, inFlightMax, follow})
+        return await BenchClient.open({address, access, db, source: sources[client]!, stats, inFlightMax, follow})
       } catch (error) {
         // Another node may have taken over from this one.
-        client.refreshSoon()
+        router.refreshSoon()
         throw error
       }
     },

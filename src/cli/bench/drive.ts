@@ -1,19 +1,20 @@
 /**
- * Keeps lanes busy until a run is over.
+ * Keeps clients busy until a run is over.
  *
- * - Closed loop: a lane sends a batch, waits for all its replies, sends the next. It measures what a busy client sees.
- * - Open loop (a rate is given): request k is due at start + k / rate, whatever the server does meanwhile, and its
+ * - Closed loop: a client sends a batch, waits for all its replies, sends the next. It measures what a busy client
+ * sees. - Open loop (a rate is given): request k is due at start + k / rate, whatever the server does meanwhile, and
+ * its
  *   latency counts from then. If the server stalls for a second, every request that was due in that second shows it.
  *
  *   running --limit reached, or told to stop--> draining --all answered, or too long--> over
  *
- * A lane that loses its connection reconnects while the run lasts, and its requests in flight count as lost. A lane
+ * A client that loses its connection reconnects while the run lasts, and its requests in flight count as lost. A client
  * whose master has changed switches once its requests are answered.
  */
 import type {Address} from '../../base/address.ts'
 import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import type {KvError} from '../../errors.ts'
-import type {Lane} from './lane.ts'
+import type {BenchClient} from './bench-client.ts'
 
 const REOPEN_DELAY_MS = 100
 const TICK_INTERVAL_MS = 100
@@ -21,19 +22,19 @@ const TICK_INTERVAL_MS = 100
 const SPIN_MS = 2
 
 export interface DriveOptions {
-  readonly laneCount: number
-  /** Opens a lane to its current master. */
-  readonly openLane: (index: number) => Promise<Lane>
-  /** The address of a lane's current master. The object stays the same while the address does. */
+  readonly clientCount: number
+  /** Opens a client to its current master. */
+  readonly openClient: (index: number) => Promise<BenchClient>
+  /** The address of a client's current master. The object stays the same while the address does. */
   readonly homeOf: (index: number) => Address
   /** Requests in one batch of the closed loop. */
   readonly pipeline: number
-  /** The run ends when this many requests were sent; each lane also ends with its source. */
+  /** The run ends when this many requests were sent; each client also ends with its source. */
   readonly requests: number
   readonly durationMs: number
   /** Requests per second for the open loop; undefined for the closed one. */
   readonly ratePerSecond: number | undefined
-  /** The replies so far, over all lanes. A hung server is detected when this stops growing. */
+  /** The replies so far, over all clients. A hung server is detected when this stops growing. */
   readonly replies: () => number
   /** True if a lost connection ends the run. */
   readonly isLossFatal: boolean
@@ -47,24 +48,24 @@ export interface DriveOutcome {
   readonly isHung: boolean
 }
 
-/** Resolves when the run is over. Errors: those of `openLane` at the start, and E_CLOSED_MAYBE if a loss is fatal. */
+/** Resolves when the run is over. Errors: those of `openClient` at the start, and E_CLOSED_MAYBE if a loss is fatal. */
 export async function drive(options: DriveOptions): Promise<DriveOutcome> {
   const opened = await Promise.allSettled(
-    Array.from({length: options.laneCount}, (_, index) => options.openLane(index)),
+    Array.from({length: options.clientCount}, (_, index) => options.openClient(index)),
   )
-  const lanes = opened.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
+  const clients = opened.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
   const failure = opened.find((result) => result.status === 'rejected')
   if (failure) {
-    for (const lane of lanes) lane.close()
+    for (const client of clients) client.close()
     throw failure.reason
   }
-  return new Drive(options, lanes).over
+  return new Drive(options, clients).over
 }
 
 class Drive {
   readonly over: Promise<DriveOutcome>
   readonly #options: DriveOptions
-  readonly #lanes: (Lane | undefined)[]
+  readonly #clients: (BenchClient | undefined)[]
   readonly #startMs = performance.now()
   #settle!: {resolve: (outcome: DriveOutcome) => void; reject: (error: Error) => void}
   #left: number
@@ -76,9 +77,9 @@ class Drive {
   #lastReplyMs = this.#startMs
   readonly #timers: NodeJS.Timeout[] = []
 
-  constructor(options: DriveOptions, lanes: readonly Lane[]) {
+  constructor(options: DriveOptions, clients: readonly BenchClient[]) {
     this.#options = options
-    this.#lanes = [...lanes]
+    this.#clients = [...clients]
     this.#left = options.requests
     this.over = new Promise((resolve, reject) => {
       this.#settle = {resolve, reject}
@@ -86,46 +87,48 @@ class Drive {
     this.#timers.push(setInterval(() => this.#tick(), TICK_INTERVAL_MS))
     if (Number.isFinite(options.durationMs)) this.#timers.push(setTimeout(() => this.#drain(), options.durationMs))
     options.signal.addEventListener('abort', this.#onAbort)
-    for (let index = 0; index < lanes.length; index++) this.#adopt(index, lanes[index]!)
+    for (let index = 0; index < clients.length; index++) this.#adopt(index, clients[index]!)
     if (options.ratePerSecond !== undefined) this.#pump()
     if (options.signal.aborted) this.#drain()
   }
 
-  #adopt(index: number, lane: Lane): void {
-    this.#lanes[index] = lane
+  #adopt(index: number, client: BenchClient): void {
+    this.#clients[index] = client
     const isClosedLoop = this.#options.ratePerSecond === undefined
-    lane.onReplies = () => {
-      if (lane.inFlight > 0) return
-      if (isClosedLoop) this.#feed(index, lane)
+    client.onReplies = () => {
+      if (client.inFlight > 0) return
+      if (isClosedLoop) this.#feed(index, client)
       else this.#finishIfDone()
     }
-    lane.onLost = (error) => this.#lose(index, error)
-    if (isClosedLoop) this.#feed(index, lane)
+    client.onLost = (error) => this.#lose(index, error)
+    if (isClosedLoop) this.#feed(index, client)
   }
 
-  /** Closed loop: sends a lane's next batch, once its last one is answered. */
-  #feed(index: number, lane: Lane): void {
-    if (!this.#isDraining && this.#isAstray(index, lane)) return
-    const count = this.#isDraining ? 0 : Math.min(this.#options.pipeline, this.#left, lane.source.remaining)
+  /** Closed loop: sends a client's next batch, once its last one is answered. */
+  #feed(index: number, client: BenchClient): void {
+    if (!this.#isDraining && this.#isAstray(index, client)) return
+    const count = this.#isDraining ? 0 : Math.min(this.#options.pipeline, this.#left, client.source.remaining)
     if (count === 0) return this.#finishIfDone()
     this.#left -= count
     const nowMs = performance.now()
-    lane.send(count, () => nowMs)
+    client.send(count, () => nowMs)
   }
 
-  /** Open loop: sends what is due, lane by lane, and comes back for the next. */
+  /** Open loop: sends what is due, client by client, and comes back for the next. */
   #pump(): void {
     if (this.#isDraining || this.#isOver) return
     const intervalMs = 1_000 / this.#options.ratePerSecond!
-    const lanes = this.#lanes.filter((lane, index) => lane !== undefined && !this.#isAstray(index, lane)) as Lane[]
+    const clients = this.#clients.filter(
+      (client, index) => client !== undefined && !this.#isAstray(index, client),
+    ) as BenchClient[]
     let due = Math.min(Math.floor((performance.now() - this.#startMs) / intervalMs) + 1 - this.#dueCount, this.#left)
-    for (let index = 0; index < lanes.length && due > 0; index++) {
-      const lane = lanes[(this.#dueCount + index) % lanes.length]!
-      // A lane whose ring is full leaves its requests due: they go out later and count as late.
-      const count = Math.min(Math.ceil(due / (lanes.length - index)), lane.room)
+    for (let index = 0; index < clients.length && due > 0; index++) {
+      const client = clients[(this.#dueCount + index) % clients.length]!
+      // A client whose ring is full leaves its requests due: they go out later and count as late.
+      const count = Math.min(Math.ceil(due / (clients.length - index)), client.room)
       if (count === 0) continue
       const first = this.#dueCount
-      lane.send(count, (place) => this.#startMs + (first + place) * intervalMs)
+      client.send(count, (place) => this.#startMs + (first + place) * intervalMs)
       this.#dueCount += count
       this.#left -= count
       due -= count
@@ -137,26 +140,27 @@ class Drive {
   }
 
   /**
-   * True if the lane's master has changed. The lane gets no more requests, and is replaced when the last is answered.
+   * True if the client's master has changed. The client gets no more requests, and is replaced when the last is
+   * answered.
    */
-  #isAstray(index: number, lane: Lane): boolean {
-    if (lane.address === this.#options.homeOf(index)) return false
-    if (lane.inFlight > 0) return true
-    lane.close()
-    this.#lanes[index] = undefined
+  #isAstray(index: number, client: BenchClient): boolean {
+    if (client.address === this.#options.homeOf(index)) return false
+    if (client.inFlight > 0) return true
+    client.close()
+    this.#clients[index] = undefined
     this.#open(index)
     return true
   }
 
   #open(index: number): void {
-    this.#options.openLane(index).then(
-      (lane) => (this.#isOver || this.#isDraining ? lane.close() : this.#adopt(index, lane)),
+    this.#options.openClient(index).then(
+      (client) => (this.#isOver || this.#isDraining ? client.close() : this.#adopt(index, client)),
       (reason: unknown) => this.#isOver || this.#lose(index, reason as KvError),
     )
   }
 
   #lose(index: number, error: KvError): void {
-    this.#lanes[index] = undefined
+    this.#clients[index] = undefined
     if (this.#options.isLossFatal) return this.#fail(error)
     if (this.#isDraining) return this.#finishIfDone()
     this.#timers.push(setTimeout(() => this.#open(index), REOPEN_DELAY_MS))
@@ -173,7 +177,7 @@ class Drive {
 
   /** True if the run waits for the server: a reply is due, or a connection is gone. */
   #isWaiting(): boolean {
-    return this.#lanes.some((lane) => lane === undefined || lane.inFlight > 0)
+    return this.#clients.some((client) => client === undefined || client.inFlight > 0)
   }
 
   readonly #onAbort = (): void => this.#drain()
@@ -184,10 +188,11 @@ class Drive {
   }
 
   #finishIfDone(): void {
-    const hasMore = !this.#isDraining && this.#left > 0 && this.#lanes.some((lane) => lane && lane.source.remaining > 0)
-    if (hasMore || this.#lanes.some((lane) => lane && lane.inFlight > 0)) return
+    const hasMore =
+      !this.#isDraining && this.#left > 0 && this.#clients.some((client) => client && client.source.remaining > 0)
+    if (hasMore || this.#clients.some((client) => client && client.inFlight > 0)) return
     // The run is not over while a lost connection may come back and continue it.
-    const isCutOff = !this.#isDraining && this.#left > 0 && this.#lanes.includes(undefined)
+    const isCutOff = !this.#isDraining && this.#left > 0 && this.#clients.includes(undefined)
     if (!isCutOff) this.#finish(false)
   }
 
@@ -208,6 +213,6 @@ class Drive {
     this.#isOver = true
     for (const timer of this.#timers) clearTimeout(timer)
     this.#options.signal.removeEventListener('abort', this.#onAbort)
-    for (const lane of this.#lanes) lane?.close()
+    for (const client of this.#clients) client?.close()
   }
 }

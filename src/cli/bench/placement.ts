@@ -1,6 +1,6 @@
 /**
- * Decides which master each lane talks to, and which elements it requests. It is a pure function of the cluster map.
- * When buckets move or nodes change, the lanes follow, and as few as possible change their connection.
+ * Decides which master each client talks to, and which elements it requests. It is a pure function of the cluster map.
+ * When buckets move or nodes change, the clients follow, and as few as possible change their connection.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {keyBucket} from '../../base/crc16.ts'
@@ -16,36 +16,36 @@ export class Placement {
   #map: SlotMap
   /** One index for each operation. Undefined while one master holds everything, so that buckets do not matter. */
   #indexes: readonly ElementIndex[] | undefined
-  /** The master of each lane. */
+  /** The master of each client. */
   readonly #homes: Address[]
   #choices = new Map<Address, ElementChoice>()
 
   /** Errors: E_USAGE if a master holds no key at all. */
-  constructor(map: SlotMap, space: KeySpace, operations: readonly OperationName[], laneCount: number) {
+  constructor(map: SlotMap, space: KeySpace, operations: readonly OperationName[], clientCount: number) {
     this.#map = map
     this.#space = space
     this.#operations = operations
-    this.#homes = Array.from({length: laneCount}, (_, lane) => map.masters[lane % map.masters.length]!)
+    this.#homes = Array.from({length: clientCount}, (_, client) => map.masters[client % map.masters.length]!)
     this.#choose(map)
     if (this.#choices.size === map.masters.length) return
     throw new KvError('E_USAGE', 'There are too few keys for every master to hold one.', 'Ask for more with --keys.')
   }
 
-  /** The lane's master. The object stays the same until the lane has to move. */
-  homeOf(lane: number): Address {
-    return this.#homes[lane]!
+  /** The client's master. The object stays the same until the client has to move. */
+  homeOf(client: number): Address {
+    return this.#homes[client]!
   }
 
-  /** The elements that the lane's master holds, for each operation. */
-  choiceOf(lane: number): ElementChoice {
-    return this.#choices.get(this.#homes[lane]!)!
+  /** The elements that the client's master holds, for each operation. */
+  choiceOf(client: number): ElementChoice {
+    return this.#choices.get(this.#homes[client]!)!
   }
 
-  /** How the lanes of one master share its elements: this one has the `first` and every `step`-th after it. */
-  partOf(lane: number): {readonly first: number; readonly step: number} {
-    const home = this.#homes[lane]
+  /** How the clients of one master share its elements: this one has the `first` and every `step`-th after it. */
+  partOf(client: number): {readonly first: number; readonly step: number} {
+    const home = this.#homes[client]
     const isPeer = (other: Address): boolean => other === home
-    return {first: this.#homes.slice(0, lane).filter(isPeer).length, step: this.#homes.filter(isPeer).length}
+    return {first: this.#homes.slice(0, client).filter(isPeer).length, step: this.#homes.filter(isPeer).length}
   }
 
   /**
@@ -57,17 +57,17 @@ export class Placement {
     this.#map = map
     const masters = [...this.#choices.keys()]
     const share = Math.ceil(this.#homes.length / masters.length)
-    const lanes = new Map(masters.map((master) => [master, 0]))
+    const clients = new Map(masters.map((master) => [master, 0]))
     const strays: number[] = []
-    for (const [lane, home] of this.#homes.entries()) {
-      const count = lanes.get(home) ?? share
-      if (count < share) lanes.set(home, count + 1)
-      else strays.push(lane)
+    for (const [client, home] of this.#homes.entries()) {
+      const count = clients.get(home) ?? share
+      if (count < share) clients.set(home, count + 1)
+      else strays.push(client)
     }
-    for (const lane of strays) {
-      const [home, count] = [...lanes].reduce((least, each) => (each[1] < least[1] ? each : least))
-      lanes.set(home, count + 1)
-      this.#homes[lane] = home
+    for (const client of strays) {
+      const [home, count] = [...clients].reduce((least, each) => (each[1] < least[1] ? each : least))
+      clients.set(home, count + 1)
+      this.#homes[client] = home
     }
     return true
   }
@@ -88,7 +88,7 @@ export class Placement {
     return true
   }
 
-  /** The address object that lanes have already, if this master is not new. */
+  /** The address object that clients have already, if this master is not new. */
   #known(master: Address): Address {
     const name = formatAddress(master)
     return this.#homes.find((home) => formatAddress(home) === name) ?? master

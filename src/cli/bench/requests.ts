@@ -67,7 +67,7 @@ class Template {
   }
 }
 
-/** Where a lane takes its requests from. `write` is called once per request, in sending order. */
+/** Where a client takes its requests from. `write` is called once per request, in sending order. */
 export interface RequestSource {
   /** Largest request, bytes. */
   readonly bytesMax: number

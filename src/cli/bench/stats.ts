@@ -56,7 +56,7 @@ export class Stats {
     this.addReplies({nulls: 0, errors: new Map([[word, 1]]), firstError: reply.text})
   }
 
-  /** Adds the misses and errors from a lane's counter. */
+  /** Adds the misses and errors from a client's counter. */
   addReplies(counter: {
     readonly nulls: number
     readonly errors: ReadonlyMap<string, number>

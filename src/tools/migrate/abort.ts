@@ -8,7 +8,7 @@ import {isActive, isHeld, withSubscribersDropped, type Fenced, type Migration} f
 import {counted} from '../text/units.ts'
 import {removeMarks} from './cutover.ts'
 import {giveUpCutover, liftCommand} from './fence.ts'
-import {impatientLanes} from './lanes.ts'
+import {impatientSender} from './bucket-sender.ts'
 import {newId, type Target} from './target.ts'
 import type {Source} from './source.ts'
 
@@ -46,7 +46,7 @@ export async function abortMigration({target, source, confirm, ...options}: Abor
     refuseCutover(now!)
     return isActive(now) ? {phase: 'aborting', follower, ...withSubscribersDropped(now)} : null
   })
-  await impatientLanes({target, follower}).clear(parseBuckets(migration.buckets)!, follower)
+  await impatientSender({target, follower}).clear(parseBuckets(migration.buckets)!, follower)
   await target.change((now) => (now?.follower === follower ? {phase: 'aborted', fenced: []} : null))
   await removeMarks(target, migration)
   return [...fenced]

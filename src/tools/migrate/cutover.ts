@@ -21,7 +21,7 @@ import {findGains, removedCommands} from './access-gains.ts'
 import {carryUsers} from './carry-over.ts'
 import {giveUpCutover, liftCommand, planFence, raiseFence, saveFence} from './fence.ts'
 import {slotHasMoved} from './follower/snapshot-load.ts'
-import {impatientLanes} from './lanes.ts'
+import {impatientSender} from './bucket-sender.ts'
 import {clientsInWords, directClients, hasOpenSlots, surveyMaster, type DirectClient} from './survey.ts'
 import {isPassing, newId, type Target} from './target.ts'
 import type {Shard, Source} from './source.ts'
@@ -323,5 +323,5 @@ async function shutOut(source: Source, fenced: readonly Fenced[]): Promise<{disc
 
 /** Deletes the buckets' marks, after the migration has ended. */
 export async function removeMarks(target: Target, {buckets}: Migration): Promise<void> {
-  await impatientLanes({target, follower: ''}).readMarks(parseBuckets(buckets)!)
+  await impatientSender({target, follower: ''}).readMarks(parseBuckets(buckets)!)
 }

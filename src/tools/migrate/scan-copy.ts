@@ -11,7 +11,7 @@ import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
 import {removeMarks} from './cutover.ts'
 import {slotHasMoved} from './follower/snapshot-load.ts'
-import {NO_TAG, impatientLanes, type Lanes} from './lanes.ts'
+import {NO_TAG, impatientSender, type BucketSender} from './bucket-sender.ts'
 import {newId} from './target.ts'
 import type {Connection} from '../../client/connection/connection.ts'
 import type {Migration, ShardReport} from '../../protocol/migration.ts'
@@ -21,11 +21,11 @@ import type {MasterFacts} from './survey.ts'
 const PAGE_KEYS = 200
 const REPORT_MS = 500
 
-/** Errors: E_MIGRATION, those of the connections and of `Lanes`. */
+/** Errors: E_MIGRATION, those of the connections and of `BucketSender`. */
 export async function copyByScan(options: FollowerOptions, masters: readonly MasterFacts[]): Promise<Migration> {
   const {target, source, migration, signal} = options
   const {follower} = migration
-  const lanes = impatientLanes({target, follower, signal})
+  const sender = impatientSender({target, follower, signal})
   const total = masters.flatMap(({keys}) => keys).reduce((sum, count) => sum + count, 0)
   const position = {slots: '', replicationId: '', received: 0, applied: 0, checked: '', problem: ''}
   const shard = {...position, step: 'scanning', done: 0, total} satisfies ShardReport
@@ -35,7 +35,7 @@ export async function copyByScan(options: FollowerOptions, masters: readonly Mas
   }, REPORT_MS)
   try {
     const before = await writesOf(options)
-    await lanes.clear(parseBuckets(migration.buckets)!, newId())
+    await sender.clear(parseBuckets(migration.buckets)!, newId())
     for (const {
       shard: {master},
       keys,
@@ -43,16 +43,16 @@ export async function copyByScan(options: FollowerOptions, masters: readonly Mas
       const connection = await source.open(master)
       try {
         for (const [db, count] of keys.entries())
-          if (count > 0) await copyDatabase(options, {connection, db, lanes}, (copied) => (shard.done += copied))
+          if (count > 0) await copyDatabase(options, {connection, db, sender}, (copied) => (shard.done += copied))
         const functions = await connection.send(['FUNCTION', 'DUMP'])
         if (Buffer.isBuffer(functions)) await target.link.call(['FUNCTION', 'RESTORE', functions, 'REPLACE'])
       } finally {
         connection.close()
       }
     }
-    await lanes.drain()
-    for (const [bucket, mark] of await lanes.readMarks([...lanes.marks.keys()]))
-      if (lanes.marks.get(bucket) !== mark) throw new KvError('E_MIGRATION', 'kv has lost keys.', 'Run it again.')
+    await sender.drain()
+    for (const [bucket, mark] of await sender.readMarks([...sender.marks.keys()]))
+      if (sender.marks.get(bucket) !== mark) throw new KvError('E_MIGRATION', 'kv has lost keys.', 'Run it again.')
     refuseWrites(before, await writesOf(options))
   } finally {
     clearInterval(timer)
@@ -64,7 +64,7 @@ export async function copyByScan(options: FollowerOptions, masters: readonly Mas
 
 async function copyDatabase(
   {target, migration}: FollowerOptions,
-  {connection, db, lanes}: {connection: Connection; db: number; lanes: Lanes},
+  {connection, db, sender}: {connection: Connection; db: number; sender: BucketSender},
   onCopied: (keys: number) => void,
 ): Promise<void> {
   const tag = migration.databases === 0 ? NO_TAG : tagOfDatabase(target.state, db)
@@ -78,16 +78,16 @@ async function copyDatabase(
     for (const [i, [payload, at]] of values.entries()) {
       const key = keys[i]!
       const bucket = (tag === NO_TAG ? null : databaseBucket(target.state, db)) ?? keyBucket(key, 0, key.length)
-      if (!lanes.marks.has(bucket)) throw slotHasMoved(bucket)
+      if (!sender.marks.has(bucket)) throw slotHasMoved(bucket)
       // The key has expired since the scan.
       if (!Buffer.isBuffer(payload) || at === -2) continue
-      lanes
+      sender
         .of(bucket)
         .select(tag)
         .add(['RESTORE', key, Math.max(0, at), payload, 'REPLACE', 'ABSTTL'])
     }
     const mark = newId()
-    await lanes.send(() => mark)
+    await sender.send(() => mark)
     onCopied(keys.length)
     cursor = replyText(next)!
   } while (cursor !== '0')

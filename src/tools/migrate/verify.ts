@@ -25,7 +25,7 @@ import {counted} from '../text/units.ts'
 import {runningFollower} from './cutover.ts'
 import {ofFolder} from './folder.ts'
 import {ReplicaLink} from './follower/replica-link.ts'
-import {Lane, MarkLost, NO_TAG, impatientLanes, type Lanes} from './lanes.ts'
+import {BucketBatch, MarkLost, NO_TAG, impatientSender, type BucketSender} from './bucket-sender.ts'
 import {newId, type Target} from './target.ts'
 import {ValueDigest, type Digest} from '../../redis-files/value-digest.ts'
 import type {FileSink, KeyHead} from '../../rdb/read-file.ts'
@@ -110,14 +110,14 @@ async function verifyShard(options: VerifyOptions, {slots, master}: Shard, path:
     }
     await untilFollower(isAtSnapshot)
     await target.refresh()
-    const lanes = impatientLanes({target, follower: (await runningFollower(target)).follower, signal})
-    for (const [bucket, mark] of await lanes.readMarks(parseBuckets(slots || migration.buckets)!)) {
+    const sender = impatientSender({target, follower: (await runningFollower(target)).follower, signal})
+    for (const [bucket, mark] of await sender.readMarks(parseBuckets(slots || migration.buckets)!)) {
       // A restarted follower rereads commands that the buckets already have, so a mark can be ahead of its report.
       if (!(Number(mark.split(':')[1]) <= offset)) throw disturbed()
-      lanes.marks.set(bucket, mark)
+      sender.marks.set(bucket, mark)
     }
     await untilFollower(isAtSnapshot)
-    await new Comparison(options, lanes, verdict).run(path)
+    await new Comparison(options, sender, verdict).run(path)
     verdict.offsets.push({slots, offset})
   } finally {
     clearInterval(timer)
@@ -135,7 +135,7 @@ interface SourceKey {
 /** Reads the snapshot, and asks kv for the same keys. The comparison fails if a bucket's mark moves. */
 class Comparison extends ValueDigest implements FileSink {
   readonly #options: VerifyOptions
-  readonly #lanes: Lanes
+  readonly #sender: BucketSender
   readonly #verdict: Verdict
   readonly #ofKv = new ValueDigest()
   /** Keys that both sides have: by database, or by bucket for a cluster. */
@@ -144,10 +144,10 @@ class Comparison extends ValueDigest implements FileSink {
   readonly #keys: SourceKey[] = []
   #slackMs = 0
 
-  constructor(options: VerifyOptions, lanes: Lanes, verdict: Verdict) {
+  constructor(options: VerifyOptions, sender: BucketSender, verdict: Verdict) {
     super()
     this.#options = options
-    this.#lanes = lanes
+    this.#sender = sender
     this.#verdict = verdict
   }
 
@@ -194,23 +194,23 @@ class Comparison extends ValueDigest implements FileSink {
     return databaseBucket(target.state, db) === null ? SPREAD_TAG + keyBucket(name, 0, name.length) : db
   }
 
-  #read(place: number, add: (lane: Lane) => void): Promise<readonly Reply[]> {
+  #read(place: number, add: (batch: BucketBatch) => void): Promise<readonly Reply[]> {
     const {target, migration} = this.#options
     const tag =
       migration.databases === 0 ? NO_TAG : place >= SPREAD_TAG ? SPREAD_TAG : tagOfDatabase(target.state, place)
     const bucket = tag === NO_TAG ? place : tag === SPREAD_TAG ? place - SPREAD_TAG : tagBucket(tag)
-    const lane = new Lane().select(tag)
-    if (!this.#lanes.marks.has(bucket)) throw disturbed()
-    add(lane)
-    return this.#lanes.read(bucket, lane)
+    const batch = new BucketBatch().select(tag)
+    if (!this.#sender.marks.has(bucket)) throw disturbed()
+    add(batch)
+    return this.#sender.read(bucket, batch)
   }
 
   async #compareKeys(): Promise<void> {
     const byPlace = Map.groupBy(this.#keys.splice(0), ({db, name}) => this.#placeOf(db, name))
     const comparing = Array.from(byPlace, async ([place, keys]) => {
       for (let page = keys.splice(0, PAGE_KEYS); page.length > 0; page = keys.splice(0, PAGE_KEYS)) {
-        const replies = await this.#read(place, (lane) => {
-          for (const {name} of page) lane.add(['DUMP', name]).add(['PEXPIRETIME', name])
+        const replies = await this.#read(place, (batch) => {
+          for (const {name} of page) batch.add(['DUMP', name]).add(['PEXPIRETIME', name])
         })
         for (const [i, key] of page.entries()) this.#compare(place, key, replies[2 * i]!, Number(replies[2 * i + 1]))
       }
@@ -236,7 +236,7 @@ class Comparison extends ValueDigest implements FileSink {
   async #compareCounts(): Promise<void> {
     const {target, migration} = this.#options
     const isOfCluster = migration.databases === 0
-    const buckets = [...this.#lanes.marks.keys()]
+    const buckets = [...this.#sender.marks.keys()]
     const placesOf = (db: number): number[] =>
       databaseBucket(target.state, db) === null ? buckets.map((bucket) => SPREAD_TAG + bucket) : [db]
     const places = isOfCluster ? buckets : Array.from({length: migration.databases}, (_, db) => placesOf(db)).flat()
@@ -247,7 +247,7 @@ class Comparison extends ValueDigest implements FileSink {
           ? `database ${place}`
           : `bucket ${place - SPREAD_TAG} of the spread database`
     const counting = places.map(async (place) => {
-      const [count] = await this.#read(place, (lane) => lane.add(['KVCOUNT']))
+      const [count] = await this.#read(place, (batch) => batch.add(['KVCOUNT']))
       const extra = Number(count) - (this.#found.get(place) ?? 0)
       if (extra > 0) this.#differ(`${nameOf(place)}: kv has ${counted(extra, 'key')} more`, extra)
     })

@@ -15,8 +15,8 @@ const mapOf = (...ports: number[]): SlotMap =>
     Int16Array.from({length: BUCKET_COUNT}, (_, bucket) => bucket % ports.length),
   )
 
-const lanes = [...Array(12).keys()]
-const homes = (placement: Placement): number[] => lanes.map((lane) => placement.homeOf(lane).port)
+const clients = [...Array(12).keys()]
+const homes = (placement: Placement): number[] => clients.map((client) => placement.homeOf(client).port)
 const perPort = (placement: Placement): Record<number, number> => {
   const counts: Record<number, number> = {}
   for (const port of homes(placement)) counts[port] = (counts[port] ?? 0) + 1
@@ -25,7 +25,7 @@ const perPort = (placement: Placement): Record<number, number> => {
 
 /** All elements of an operation, each at the master that the map names. */
 function expectChoices(placement: Placement, map: SlotMap): void {
-  const chosen = new Map(lanes.map((lane) => [placement.homeOf(lane).port, placement.choiceOf(lane)]))
+  const chosen = new Map(clients.map((client) => [placement.homeOf(client).port, placement.choiceOf(client)]))
   for (const [index, name] of (['get', 'hset'] as const).entries()) {
     const seen = [...chosen].flatMap(([port, choice]) => {
       const elements = [...choice[index]!]
@@ -39,26 +39,26 @@ function expectChoices(placement: Placement, map: SlotMap): void {
   }
 }
 
-describe('lanes and masters', () => {
+describe('clients and masters', () => {
   test('are spread evenly, each over what its master holds', () => {
     const map = mapOf(1, 2, 3)
-    const placement = new Placement(map, space, ['get', 'hset'], lanes.length)
+    const placement = new Placement(map, space, ['get', 'hset'], clients.length)
     expect(perPort(placement)).toEqual({1: 4, 2: 4, 3: 4})
     expectChoices(placement, map)
   })
 
-  test('a node that joins takes its share of the lanes, and the others stay where they are', () => {
-    const placement = new Placement(mapOf(1, 2, 3), space, ['get', 'hset'], lanes.length)
-    const before = lanes.map((lane) => placement.homeOf(lane))
+  test('a node that joins takes its share of the clients, and the others stay where they are', () => {
+    const placement = new Placement(mapOf(1, 2, 3), space, ['get', 'hset'], clients.length)
+    const before = clients.map((client) => placement.homeOf(client))
     const map = mapOf(3, 4, 1, 2)
     expect(placement.update(map)).toBe(true)
     expect(perPort(placement)).toEqual({1: 3, 2: 3, 3: 3, 4: 3})
-    expect(lanes.filter((lane) => placement.homeOf(lane) !== before[lane])).toHaveLength(3)
+    expect(clients.filter((client) => placement.homeOf(client) !== before[client])).toHaveLength(3)
     expectChoices(placement, map)
   })
 
-  test('the lanes of a node that left go to the others', () => {
-    const placement = new Placement(mapOf(1, 2, 3), space, ['get', 'hset'], lanes.length)
+  test('the clients of a node that left go to the others', () => {
+    const placement = new Placement(mapOf(1, 2, 3), space, ['get', 'hset'], clients.length)
     const map = mapOf(1, 3)
     placement.update(map)
     expect(perPort(placement)).toEqual({1: 6, 3: 6})
@@ -66,7 +66,7 @@ describe('lanes and masters', () => {
   })
 
   test('one master needs no lists, until there is a second', () => {
-    const placement = new Placement(mapOf(1), space, ['get', 'hset'], lanes.length)
+    const placement = new Placement(mapOf(1), space, ['get', 'hset'], clients.length)
     expect(placement.choiceOf(0)).toEqual([undefined, undefined])
     const map = mapOf(1, 2)
     placement.update(map)
@@ -75,16 +75,16 @@ describe('lanes and masters', () => {
 
   test('a map without a master changes nothing, nor does the same map again', () => {
     const map = mapOf(1, 2)
-    const placement = new Placement(map, space, ['get'], lanes.length)
+    const placement = new Placement(map, space, ['get'], clients.length)
     const before = homes(placement)
     expect(placement.update(map)).toBe(false)
     expect(placement.update(new SlotMap([], new Int16Array(BUCKET_COUNT).fill(-1)))).toBe(false)
     expect(homes(placement)).toEqual(before)
   })
 
-  test('the lanes of one master share its elements', () => {
+  test('the clients of one master share its elements', () => {
     const placement = new Placement(mapOf(1, 2, 3), space, ['get'], 7)
-    expect([...Array(7).keys()].map((lane) => placement.partOf(lane))).toEqual([
+    expect([...Array(7).keys()].map((client) => placement.partOf(client))).toEqual([
       {first: 0, step: 3},
       {first: 0, step: 2},
       {first: 0, step: 2},

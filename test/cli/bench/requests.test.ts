@@ -100,11 +100,11 @@ describe('requests', () => {
     expect(new Set(take(source, 200).map(([, key]) => key))).toEqual(new Set(['t:s:0000000007', 't:s:0000000009']))
   })
 
-  test('the lanes of a load write every element exactly once', () => {
-    for (const lanes of [1, 3, 7, 150]) {
+  test('the clients of a load write every element exactly once', () => {
+    for (const clients of [1, 3, 7, 150]) {
       const sources = Array.from(
-        {length: lanes},
-        (_, first) => new LoadSource('set', space, value, {elements: undefined, first, step: lanes}),
+        {length: clients},
+        (_, first) => new LoadSource('set', space, value, {elements: undefined, first, step: clients}),
       )
       const keys = sources.flatMap((source) => take(source, source.remaining)).map(([, key]) => key)
       expect(sources.every((source) => source.remaining === 0)).toBe(true)

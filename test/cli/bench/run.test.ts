@@ -129,7 +129,7 @@ describe('buckets that move', () => {
     return [first, second]
   }
 
-  test.each([undefined, 2_000])('are followed, and all lanes go along: no error (rate %s)', async (ratePerSecond) => {
+  test.each([undefined, 2_000])('are followed, and all clients go along: no error (rate %s)', async (ratePerSecond) => {
     let isStopping = false
     const [first, second] = await serveTwo(() => (isStopping ? 0 : 8192))
     const stop = new AbortController()
@@ -143,8 +143,8 @@ describe('buckets that move', () => {
       if (now.first !== mark.first) mark = now
       return now.second >= mark.second + 500
     })
-    // The server sees the end of a connection a moment after the lane has left. One stays for the map.
-    await waitFor('the lanes have left the first node', () => first.sockets.size <= 1)
+    // The server sees the end of a connection a moment after the client has left. One stays for the map.
+    await waitFor('the clients have left the first node', () => first.sockets.size <= 1)
     const socketCount = second.sockets.size
     stop.abort()
     const {stats, masters} = await running
@@ -169,7 +169,7 @@ describe('buckets that move', () => {
     expect(new Set([...loadOf(first), ...loadOf(second)].map(([, key]) => key)).size).toBe(20_000)
   })
 
-  test('a node that is gone is not asked for ever: its lanes go to who took over', {tags: ['release']}, async () => {
+  test('a node that is gone is not asked for ever: its clients go to who took over', {tags: ['release']}, async () => {
     let isDead = false
     const [first, second] = await serveTwo(() => (isDead ? 0 : 8192))
     setTimeout(() => {
@@ -199,7 +199,7 @@ describe('trouble is counted and told', () => {
     expect(benchTrouble(report, outcome.stats.firstError)).toBe('20 error replies (the first: OOM command not allowed)')
   })
 
-  test('a lane that is cut off loses what was in flight and comes back', async () => {
+  test('a client that is cut off loses what was in flight and comes back', async () => {
     let seen = 0
     const server = await serve((request, socket) => {
       if (request[0] === 'GET' && ++seen === 50) socket.destroy()

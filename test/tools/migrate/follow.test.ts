@@ -7,7 +7,7 @@ import {existsSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {describe, expect, test} from 'vitest'
 import {tagBucket} from '../../../src/base/database-tag.ts'
-import {Lanes} from '../../../src/tools/migrate/lanes.ts'
+import {BucketSender} from '../../../src/tools/migrate/bucket-sender.ts'
 import {connectTo, pipeline} from '../../node/live-node.ts'
 import {contentOf, runAll} from '../../redis-files/content.ts'
 import {FAR_MS, LIBRARY, randomData} from '../../redis-files/random-data.ts'
@@ -28,14 +28,14 @@ async function pair(config: Record<string, string> = {}, program?: string) {
 /** Behind the follower's back. */
 function tamper(mover: Mover, command: string[], mark?: string): Promise<void> {
   return mover.during(async ({target, migration}) => {
-    const [lanes, bucket] = [new Lanes({target, follower: migration.follower}), tagBucket(0)]
-    const before = (await lanes.readMarks([bucket])).get(bucket)!
-    lanes.marks.set(bucket, before)
-    lanes.of(bucket).select(0).add(command)
-    await lanes.send(() => 'between')
-    lanes.of(bucket)
-    await lanes.send(() => mark ?? before)
-    await lanes.drain()
+    const [sender, bucket] = [new BucketSender({target, follower: migration.follower}), tagBucket(0)]
+    const before = (await sender.readMarks([bucket])).get(bucket)!
+    sender.marks.set(bucket, before)
+    sender.of(bucket).select(0).add(command)
+    await sender.send(() => 'between')
+    sender.of(bucket)
+    await sender.send(() => mark ?? before)
+    await sender.drain()
   })
 }
 

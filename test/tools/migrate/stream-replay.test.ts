@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {tagBucket} from '../../../src/base/database-tag.ts'
 import {StreamReplay} from '../../../src/tools/migrate/follower/stream-replay.ts'
-import {Lane, type Lanes} from '../../../src/tools/migrate/lanes.ts'
+import {BucketBatch, type BucketSender} from '../../../src/tools/migrate/bucket-sender.ts'
 import {encodeCommand} from '../../support/raw-connection.ts'
 import type {SpoolState} from '../../../src/tools/migrate/follower/spool.ts'
 
@@ -12,9 +12,9 @@ const STREAM = ['SET a 1', 'MULTI', 'SET b 1', 'SET c exec', 'EXEC', 'SET d 1'].
 const endOf = (count: number): number => Buffer.concat(STREAM.slice(0, count)).length
 
 test.each([1, 7, 1_000])('a transaction is applied whole or not at all, in pieces of %i bytes', async (size) => {
-  const [lane, bucket, bytes] = [new Lane(), tagBucket(0), Buffer.concat(STREAM)]
+  const [batch, bucket, bytes] = [new BucketBatch(), tagBucket(0), Buffer.concat(STREAM)]
   const send = async (_: unknown, then: () => void): Promise<void> => then()
-  const lanes = {marks: new Map([[bucket, 'x:0']]), of: () => lane, send} as unknown as Lanes
+  const sender = {marks: new Map([[bucket, 'x:0']]), of: () => batch, send} as unknown as BucketSender
   const state = {
     attempt: 'x',
     offset: 0,
@@ -24,10 +24,10 @@ test.each([1, 7, 1_000])('a transaction is applied whole or not at all, in piece
   let known = 0
   const hooks = {setTags: unused, changeScripts: unused, dropSubscribers: unused}
   const onApplied = (offset: number, incomplete: number): void => void (known = offset + incomplete)
-  const replay = new StreamReplay({lanes, buckets: [bucket], databases: 1, state, ...hooks, onApplied}, bytes.length)
+  const replay = new StreamReplay({sender, buckets: [bucket], databases: 1, state, ...hooks, onApplied}, bytes.length)
   for (let end = 0; end < bytes.length;) {
     await replay.take(bytes.subarray(end, (end = Math.min(end + size, bytes.length))), 0)
-    const keys = [...lane.out.buf.toString('latin1', 0, lane.out.pos).matchAll(/SET\r\n\$1\r\n(.)/g)].map(
+    const keys = [...batch.out.buf.toString('latin1', 0, batch.out.pos).matchAll(/SET\r\n\$1\r\n(.)/g)].map(
       ([, key]) => key,
     )
     const [count, offset] =

@@ -9,7 +9,7 @@ import {EventEmitter, once} from 'node:events'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {KvError} from '../../../errors.ts'
-import {Lanes, MarkLost} from '../lanes.ts'
+import {BucketSender, MarkLost} from '../bucket-sender.ts'
 import {isPassing, newId, type Target} from '../target.ts'
 import {ReplicaLink} from './replica-link.ts'
 import {refuseShrunk} from './shrunk-source.ts'
@@ -214,13 +214,18 @@ export class ShardFollower {
   async #apply(signal: AbortSignal): Promise<never> {
     const {target, id} = this.#owner
     for (;;) {
-      const lanes = new Lanes({target, follower: id, signal, onProblem: (problem) => (this.#problems.kv = problem)})
+      const sender = new BucketSender({
+        target,
+        follower: id,
+        signal,
+        onProblem: (problem) => (this.#problems.kv = problem),
+      })
       try {
-        if (this.#spool.state!.checkpoint === null) await this.#load(lanes, signal)
-        else for (const [bucket, mark] of await lanes.readMarks(this.#buckets)) lanes.marks.set(bucket, mark)
-        await this.#replay(lanes, signal)
+        if (this.#spool.state!.checkpoint === null) await this.#load(sender, signal)
+        else for (const [bucket, mark] of await sender.readMarks(this.#buckets)) sender.marks.set(bucket, mark)
+        await this.#replay(sender, signal)
       } catch (error) {
-        await lanes.drain().catch(() => undefined)
+        await sender.drain().catch(() => undefined)
         this.#applied = 0
         this.#checked = ''
         if (isPassing(error)) await sleep(RECONNECT_MS, undefined, {signal})
@@ -230,7 +235,7 @@ export class ShardFollower {
     }
   }
 
-  async #load(lanes: Lanes, signal: AbortSignal): Promise<void> {
+  async #load(sender: BucketSender, signal: AbortSignal): Promise<void> {
     const [owner, spool, state] = [this.#owner, this.#spool, this.#spool.state!]
     const {target, databases} = owner
     const onProgress = (done: number, total: number): void => void (this.#progress = {step: 'loading', done, total})
@@ -240,7 +245,7 @@ export class ShardFollower {
       await owner.untilCopying(signal)
     }
     const {databaseTags: tags = [], spread} = await target.refresh()
-    const where = {target, lanes, buckets: this.#buckets, databases, tags, spread, mark: markAt(state, state.offset)}
+    const where = {target, sender, buckets: this.#buckets, databases, tags, spread, mark: markAt(state, state.offset)}
     const {libraries, aux, notes} = await loadSnapshot({
       ...where,
       path: spool.snapshotPath,
@@ -258,7 +263,7 @@ export class ShardFollower {
     })
   }
 
-  async #replay(lanes: Lanes, signal: AbortSignal): Promise<never> {
+  async #replay(sender: BucketSender, signal: AbortSignal): Promise<never> {
     const [owner, spool, state] = [this.#owner, this.#spool, this.#spool.state!]
     const {databases} = owner
     const {spread} = owner.target.state
@@ -273,7 +278,7 @@ export class ShardFollower {
       },
     }
     const replay: StreamReplay = new StreamReplay(
-      {lanes, buckets: this.#buckets, databases, spread, state, ...hooks},
+      {sender, buckets: this.#buckets, databases, spread, state, ...hooks},
       spool.end,
     )
     const roundBytes = databases === 0 || spread ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
@@ -287,25 +292,25 @@ export class ShardFollower {
       signal.throwIfAborted()
       const {limit, check} = owner.orderFor(this.slots)
       const end = Math.min(spool.end, limit, replay.readEnd + roundBytes)
-      if (check !== this.#checked) await this.#checkMarks(lanes, check)
+      if (check !== this.#checked) await this.#checkMarks(sender, check)
       else if (performance.now() - next.at > CHECKPOINT_MS) {
-        await lanes.drain()
+        await sender.drain()
         await spool.update({checkpoint: next.checkpoint})
         next = {checkpoint: replay.checkpoint, at: performance.now()}
       } else if (end > replay.readEnd) {
         const {bytes, time} = await spool.read(replay.readEnd, end)
         await replay.take(bytes, time)
-      } else await Promise.all([once(this.#wakes, 'wake', {signal}), lanes.drain()])
+      } else await Promise.all([once(this.#wakes, 'wake', {signal}), sender.drain()])
     }
   }
 
   /**
    * Compares the marks in kv with the expected ones. A bucket that gets no commands would otherwise never show a loss.
    */
-  async #checkMarks(lanes: Lanes, token: string): Promise<void> {
-    await lanes.drain()
-    for (const [bucket, mark] of await lanes.readMarks(token === '' ? [] : this.#buckets))
-      if (lanes.marks.get(bucket) !== mark) throw new MarkLost()
+  async #checkMarks(sender: BucketSender, token: string): Promise<void> {
+    await sender.drain()
+    for (const [bucket, mark] of await sender.readMarks(token === '' ? [] : this.#buckets))
+      if (sender.marks.get(bucket) !== mark) throw new MarkLost()
     this.#checked = token
   }
 }

@@ -11,7 +11,7 @@ import {requireRoom} from '../../cluster/target-room.ts'
 import {newId, type Target} from '../target.ts'
 import type {Spread} from '../../../base/spread.ts'
 import type {Findings} from '../../../redis-files/findings.ts'
-import type {Lanes} from '../lanes.ts'
+import type {BucketSender} from '../bucket-sender.ts'
 
 /** The size of one round. A database's records all go to one node, which applies them in one go. */
 const DATABASE_ROUND_BYTES = 256 * 1024
@@ -20,7 +20,7 @@ const CLUSTER_ROUND_BYTES = 4 * 1024 * 1024
 export interface LoadOptions {
   readonly path: string
   readonly target: Target
-  readonly lanes: Lanes
+  readonly sender: BucketSender
   readonly buckets: readonly number[]
   /** As in `Migration`. */
   readonly databases: number
@@ -34,9 +34,9 @@ export interface LoadOptions {
   readonly onProgress: (done: number, total: number) => void
 }
 
-/** Errors: E_UNSUPPORTED, E_TARGET, E_MIGRATION, those of `RedisData` and of `Lanes`. */
+/** Errors: E_UNSUPPORTED, E_TARGET, E_MIGRATION, those of `RedisData` and of `BucketSender`. */
 export async function loadSnapshot(options: LoadOptions): Promise<Findings> {
-  const {lanes, buckets, databases, tags, spread, signal, onProgress} = options
+  const {sender, buckets, databases, tags, spread, signal, onProgress} = options
   const data = await RedisData.open(options.path, signal)
   try {
     // Load expired keys too: the source sends a delete when a key expires there, and may extend its TTL before that.
@@ -49,19 +49,19 @@ export async function loadSnapshot(options: LoadOptions): Promise<Findings> {
     const [load, writer] = [newId(), new RecordWriter()]
     let rounds = 0
     const send = (): Promise<void> => {
-      distribute(writer.frame(), lanes)
+      distribute(writer.frame(), sender)
       const mark = `${load}/${++rounds}`
-      return lanes.send(() => mark)
+      return sender.send(() => mark)
     }
     const roundBytes = databases === 0 || spread ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
     const afterStep = (share: number): Promise<void> | undefined =>
       tell((1 + 3 * share) / 4) ?? (writer.pendingBytes < roundBytes ? undefined : send())
-    await lanes.clear(buckets, load)
+    await sender.clear(buckets, load)
     await data.read({...reading, afterStep}, writer)
     await send()
-    for (const bucket of buckets) lanes.of(bucket)
-    await lanes.send(() => options.mark)
-    await lanes.drain()
+    for (const bucket of buckets) sender.of(bucket)
+    await sender.send(() => options.mark)
+    await sender.drain()
     return findings
   } finally {
     data.close()
@@ -105,7 +105,7 @@ export function slotHasMoved(slot?: number): KvError {
  * Gives each bucket its records, as KVLOADs. They name the mark as their key, since the first record may continue a
  * key.
  */
-function distribute(frames: Buffer, lanes: Lanes): void {
+function distribute(frames: Buffer, sender: BucketSender): void {
   const byBucket = new Map<number, number[]>()
   walkSealed(frames, new RecordCursor(), ({bucket, recordOff, recordEnd, changes}) => {
     const records = byBucket.get(bucket)
@@ -119,7 +119,7 @@ function distribute(frames: Buffer, lanes: Lanes): void {
         request.append(frames, records[i], records[i + 1])
         changes += records[i + 2]!
       }
-      lanes.of(bucket).add(['KVLOAD', markName(keyOfBucket(bucket)), 'REPLACE', request.frame()])
+      sender.of(bucket).add(['KVLOAD', markName(keyOfBucket(bucket)), 'REPLACE', request.frame()])
     }
   }
 }

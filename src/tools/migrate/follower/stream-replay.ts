@@ -18,7 +18,7 @@ import {BUCKET_COUNT, PUBLISH_BYTES_MAX} from '../../../constants.ts'
 import {KvError} from '../../../errors.ts'
 import {argumentsOf, isRewritten, rewritten} from '../../../redis-files/newer-commands.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
-import {Lane, NO_TAG, type Lanes} from '../lanes.ts'
+import {BucketBatch, NO_TAG, type BucketSender} from '../bucket-sender.ts'
 import {CrossingGroups} from './crossing-groups.ts'
 import {OpenTransaction} from './open-transaction.ts'
 import {slotHasMoved, tooFewDatabases} from './snapshot-load.ts'
@@ -37,7 +37,7 @@ const SENTINEL_CHANNEL = '__sentinel__:hello'
 export class NeedsSnapshot extends Error {}
 
 export interface ReplayOptions {
-  readonly lanes: Lanes
+  readonly sender: BucketSender
   readonly buckets: readonly number[]
   /** As in `Migration`. */
   readonly databases: number
@@ -56,10 +56,10 @@ export function markAt({attempt}: SpoolState, offset: number): string {
   return `${attempt}:${offset}`
 }
 
-/** Commands that follow each other in the stream and go to one lane. They are copied together. */
+/** Commands that follow each other in the stream and go to one bucket. They are copied together. */
 class Run {
   readonly #bytes: Buffer
-  #lane: Lane | null = null
+  #batch: BucketBatch | null = null
   #from = 0
   #to = 0
 
@@ -67,17 +67,17 @@ class Run {
     this.#bytes = bytes
   }
 
-  add(lane: Lane | null, from: number, to: number): void {
-    if (lane !== this.#lane || from !== this.#to) {
+  add(batch: BucketBatch | null, from: number, to: number): void {
+    if (batch !== this.#batch || from !== this.#to) {
       this.end()
-      this.#lane = lane
+      this.#batch = batch
       this.#from = from
     }
     this.#to = to
   }
 
   end(): void {
-    this.#lane?.out.rawRange(this.#bytes, this.#from, this.#to - this.#from)
+    this.#batch?.out.rawRange(this.#bytes, this.#from, this.#to - this.#from)
     this.#from = this.#to
   }
 }
@@ -107,9 +107,9 @@ export class StreamReplay {
   readonly #groups = new CrossingGroups()
   readonly #tagBuckets: number[] = []
 
-  /** `lanes.marks` must match the marks in kv. `end`: the spool's end offset. Throws NeedsSnapshot. */
+  /** `sender.marks` must match the marks in kv. `end`: the spool's end offset. Throws NeedsSnapshot. */
   constructor(options: ReplayOptions, end: number) {
-    const {lanes, state} = options
+    const {sender, state} = options
     const {offset, db, tags, changed} = state.checkpoint!
     this.#options = options
     this.readEnd = this.#offset = offset
@@ -117,7 +117,7 @@ export class StreamReplay {
     this.#tags = tags
     this.#changed = new Map(changed)
     for (const bucket of options.buckets) {
-      const [attempt, at] = lanes.marks.get(bucket)!.split(':')
+      const [attempt, at] = sender.marks.get(bucket)!.split(':')
       const had = (this.#had[bucket] = Number(at))
       if (attempt !== state.attempt || !(had >= (this.#changed.get(bucket) ?? state.offset) && had <= end))
         throw new NeedsSnapshot(`bucket ${bucket} of kv does not match the follower's folder`)
@@ -139,7 +139,7 @@ export class StreamReplay {
 
   /**
    * Begins a round with the next bytes of the stream. `time`: as `Spool.read` gives it. Errors: E_MIGRATION, E_TARGET,
-   * NeedsSnapshot, those of `Lanes`.
+   * NeedsSnapshot, those of `BucketSender`.
    */
   async take(next: Buffer, time: number): Promise<void> {
     this.readEnd += next.length
@@ -165,9 +165,9 @@ export class StreamReplay {
         run.end()
         this.#split(name, argumentsOf(request), end)
       } else if (kind === 'plain') {
-        const lane = this.#laneOf(name, request, end)
-        if (isWhole) run.add(lane, at, decoder.used)
-        else lane?.add(argumentsOf(request))
+        const batch = this.#batchOf(name, request, end)
+        if (isWhole) run.add(batch, at, decoder.used)
+        else batch?.add(argumentsOf(request))
       }
       if (name === 'multi') this.#multiAt = this.#offset
       if (kind === 'ignored') this.#groups.control(name)
@@ -179,9 +179,9 @@ export class StreamReplay {
   }
 
   #send(incomplete = this.readEnd - this.#offset): Promise<void> {
-    const {lanes, state, onApplied} = this.#options
+    const {sender, state, onApplied} = this.#options
     const offset = this.#offset
-    return lanes.send(
+    return sender.send(
       (bucket) => markAt(state, this.#changed.get(bucket)!),
       () => onApplied(offset, incomplete),
     )
@@ -189,7 +189,7 @@ export class StreamReplay {
 
   async #drain(): Promise<void> {
     await this.#send(0)
-    await this.#options.lanes.drain()
+    await this.#options.sender.drain()
   }
 
   #kindOf({argc, buf, off, len}: Request): {readonly name: string; readonly kind: 'ignored' | 'special' | 'plain'} {
@@ -203,7 +203,7 @@ export class StreamReplay {
   }
 
   /** Returns null if the command's bucket has applied it already. */
-  #laneOf(name: string, request: Request, end: number): Lane | null {
+  #batchOf(name: string, request: Request, end: number): BucketBatch | null {
     const tag = this.#tagOf(this.#db)
     if (tag !== NO_TAG && tag !== SPREAD_TAG) return this.#ofBucket(this.#bucketOf(tag), tag, end)
     const {argc, buf, off, len} = request
@@ -231,16 +231,16 @@ export class StreamReplay {
     return (this.#tagBuckets[tag] ??= tagBucket(tag))
   }
 
-  #ofDatabase(db: number, end: number, key = NO_KEY): Lane | null {
+  #ofDatabase(db: number, end: number, key = NO_KEY): BucketBatch | null {
     const tag = this.#tagOf(db)
     return this.#ofBucket(this.#bucketOf(tag, key), tag, end)
   }
 
-  #ofBucket(bucket: number, tag: number, end: number): Lane | null {
+  #ofBucket(bucket: number, tag: number, end: number): BucketBatch | null {
     const had = this.#had[bucket]!
     if (Number.isNaN(had)) throw slotHasMoved(bucket)
     this.#changed.set(bucket, end)
-    return end <= had ? null : this.#options.lanes.of(bucket).select(tag, this.#time)
+    return end <= had ? null : this.#options.sender.of(bucket).select(tag, this.#time)
   }
 
   /** For a command whose first argument is a key. */
@@ -311,7 +311,7 @@ export class StreamReplay {
    * destination has the value, so after a crash the value can be read again.
    */
   async #transfer(what: {key: Buffer; to: Buffer; db: number; isMove: boolean}, end: number): Promise<void> {
-    const {lanes} = this.#options
+    const {sender} = this.#options
     const [origin, destination] = [
       this.#bucketOf(this.#tagOf(this.#db), what.key),
       this.#bucketOf(this.#tagOf(what.db), what.to),
@@ -319,8 +319,8 @@ export class StreamReplay {
     if (this.#had[destination]! < end) {
       if (this.#had[origin]! >= end) throw new NeedsSnapshot('kv has lost a key that came from another database')
       await this.#drain()
-      const reading = new Lane().select(this.#tagOf(this.#db))
-      const [payload, at] = await lanes.read(origin, reading.add(['DUMP', what.key]).add(['PEXPIRETIME', what.key]))
+      const reading = new BucketBatch().select(this.#tagOf(this.#db))
+      const [payload, at] = await sender.read(origin, reading.add(['DUMP', what.key]).add(['PEXPIRETIME', what.key]))
       if (!Buffer.isBuffer(payload)) throw new NeedsSnapshot('kv lacks a key that the old server has moved')
       const restore = ['RESTORE', what.to, Math.max(0, Number(at)), payload, 'REPLACE', 'ABSTTL']
       this.#ofDatabase(what.db, end, what.to)!.add(restore)

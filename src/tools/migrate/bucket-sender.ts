@@ -16,15 +16,15 @@ import {retry} from '../cluster/retry.ts'
 export const NO_TAG = -1
 const RETRY_MS_MAX = 500
 const WINDOW = {atOnce: 1024}
-/** After a round with more lanes than this, only small buffers are reused. */
-const SPARE_LANES = 16
+/** After a round with more buckets than this, only small buffers are reused. */
+const SPARE_BUCKETS = 16
 const SPARE_BYTES = 4096
 const NOTHING = Buffer.alloc(0)
 
 /** A bucket does not have the mark that it was given: kv has lost changes, or a command has failed. */
 export class MarkLost extends Error {}
 
-export interface LaneOptions {
+export interface SenderOptions {
   readonly target: Target
   readonly follower: string
   readonly signal?: AbortSignal
@@ -36,7 +36,7 @@ export interface LaneOptions {
 }
 
 /** The commands that one bucket gets in the next round. */
-export class Lane {
+export class BucketBatch {
   readonly out: ReplyWriter
   #tag = NO_TAG
   #time = 0
@@ -62,25 +62,25 @@ export class Lane {
   }
 }
 
-export class Lanes {
+export class BucketSender {
   /** By bucket: its mark after the rounds that have ended. */
   readonly marks = new Map<number, string>()
-  readonly #options: LaneOptions
+  readonly #options: SenderOptions
   /**
    * Buffers of earlier rounds. Fresh ones would cost the follower more in garbage collection than all its other work.
    */
   readonly #spare: ReplyWriter[] = []
-  #gathering = new Map<number, Lane>()
+  #gathering = new Map<number, BucketBatch>()
   #round: Promise<unknown> = Promise.resolve()
 
-  constructor(options: LaneOptions) {
+  constructor(options: SenderOptions) {
     this.#options = options
   }
 
-  of(bucket: number): Lane {
-    let lane = this.#gathering.get(bucket)
-    if (lane === undefined) this.#gathering.set(bucket, (lane = new Lane(this.#spare.pop())))
-    return lane
+  of(bucket: number): BucketBatch {
+    let batch = this.#gathering.get(bucket)
+    if (batch === undefined) this.#gathering.set(bucket, (batch = new BucketBatch(this.#spare.pop())))
+    return batch
   }
 
   /**
@@ -94,7 +94,7 @@ export class Lanes {
     const advance = async ({bucket, to, out}: (typeof batches)[number]): Promise<void> => {
       await this.#advance(bucket, this.marks.get(bucket)!, to, out.buf.subarray(0, out.pos))
       out.clear()
-      if (batches.length <= SPARE_LANES || out.buf.length <= SPARE_BYTES) this.#spare.push(out)
+      if (batches.length <= SPARE_BUCKETS || out.buf.length <= SPARE_BYTES) this.#spare.push(out)
     }
     this.#round = sendAll(batches, advance, WINDOW).then(then)
     // A failure surfaces when the next `send` or `drain` awaits the round.
@@ -108,7 +108,7 @@ export class Lanes {
 
   /** Empties the buckets, whatever they have. Errors: as `drain`. */
   clear(buckets: readonly number[], mark: string): Promise<void> {
-    const {out} = new Lane().add(['KVCLEAR'])
+    const {out} = new BucketBatch().add(['KVCLEAR'])
     return sendAll(buckets, (bucket) => this.#advance(bucket, MARK_ANY, mark, out.buf.subarray(0, out.pos)), WINDOW)
   }
 
@@ -123,7 +123,7 @@ export class Lanes {
   }
 
   /** The replies to commands that only read. Errors: as `drain`. */
-  async read(bucket: number, {out}: Lane): Promise<readonly Reply[]> {
+  async read(bucket: number, {out}: BucketBatch): Promise<readonly Reply[]> {
     const mark = this.marks.get(bucket)!
     const reply = await this.#call(bucket, mark, mark, out.buf.subarray(0, out.pos))
     if (!isList(reply)) throw new MarkLost()
@@ -168,15 +168,15 @@ function errorOf(text: string): KvError {
 }
 
 /**
- * Lanes for an interactive command, which give up when kv has refused requests for `patienceMs`. Errors of their
+ * A sender for an interactive command, which gives up when kv has refused requests for `patienceMs`. Errors of its
  * methods: also E_TIMEOUT.
  */
-export function impatientLanes(options: Omit<LaneOptions, 'onProblem'>, patienceMs = 15_000): Lanes {
+export function impatientSender(options: Omit<SenderOptions, 'onProblem'>, patienceMs = 15_000): BucketSender {
   let sinceMs = 0
   const onProblem = (problem: string): void => {
     sinceMs = problem === '' ? 0 : sinceMs || performance.now()
     if (sinceMs > 0 && performance.now() - sinceMs > patienceMs)
       throw new KvError('E_TIMEOUT', `No progress, because of ${problem}`, 'See `kv cluster check`, then run it again.')
   }
-  return new Lanes({...options, onProblem})
+  return new BucketSender({...options, onProblem})
 }

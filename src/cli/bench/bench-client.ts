@@ -27,7 +27,7 @@ const FOLLOWED = 0xff
 /** Sends one request to its current master. Errors: any that mean that there was no reply. */
 export type Follow = (operation: number, element: number) => Promise<Reply>
 
-export interface LaneOptions {
+export interface BenchClientOptions {
   readonly address: Address
   readonly access: Access
   readonly db?: number | undefined
@@ -38,7 +38,7 @@ export interface LaneOptions {
   readonly follow: Follow
 }
 
-export class Lane {
+export class BenchClient {
   readonly address: Address
   readonly source: RequestSource
   /** Set by the driver before the first send. */
@@ -57,12 +57,12 @@ export class Lane {
   #answered = 0
   #followed = 0
   #out: Buffer
-  /** Set if the connection ended while redirected requests were in flight. The lane ends after them. */
+  /** Set if the connection ended while redirected requests were in flight. The client ends after them. */
   #endedBy: KvError | undefined
   #isOver = false
 
   /** Connects, authenticates and selects. Errors: E_CONNECT, E_AUTH, E_USAGE. */
-  static async open(options: LaneOptions): Promise<Lane> {
+  static async open(options: BenchClientOptions): Promise<BenchClient> {
     let onBytes: (length: number, bytes: Uint8Array) => void = () => undefined
     const onread = {
       buffer: Buffer.allocUnsafe(READ_BUFFER_BYTES),
@@ -93,12 +93,12 @@ export class Lane {
       socket.destroy()
       throw error
     }
-    const lane = new Lane(socket, options)
-    onBytes = (length, bytes) => lane.#takeBytes(bytes as Buffer, length)
-    return lane
+    const client = new BenchClient(socket, options)
+    onBytes = (length, bytes) => client.#takeBytes(bytes as Buffer, length)
+    return client
   }
 
-  private constructor(socket: Socket, options: LaneOptions) {
+  private constructor(socket: Socket, options: BenchClientOptions) {
     const size = 2 ** Math.ceil(Math.log2(options.inFlightMax))
     this.#socket = socket
     this.#stats = options.stats
