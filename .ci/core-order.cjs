@@ -3,9 +3,9 @@
  * part may import only itself and the rows before its own, so the parts of one row do not know each other.
  */
 const ORDERS = {
-  'src/core/': ['storage/', 'cluster/', 'execution/', 'commands/ routing/', 'engine.ts'],
+  'src/core/': ['storage/', 'cluster/', 'execution/', 'background.ts commands/ routing/', 'engine.ts'],
   'src/core/cluster/': [
-    'boundary.ts clients.ts consensus/ map/',
+    'boundary.ts clients.ts consensus/ map/ tuning.ts',
     'cluster-host.ts events/ planner/',
     'peer/',
     'replication/',

@@ -3,14 +3,15 @@
  * that knows all parts. It is deterministic: time and randomness come in, and effects go out through `Host`.
  *
  *   execute(session, request, out)   find the command -> admission.ts -> run -> reply bytes in `out`
- *   tick(now, unixMs)                expiry, eviction, timers
- *   work(budget)                     freeing, defragmentation, jobs, in steps of about `budget` nodes
+ *   tick(now, unixMs)                timers (background.ts)
+ *   work(budget)                     expiry, eviction, freeing, jobs, in steps of about `budget` nodes
  *
  * Hot path: `execute`, measured by `npm run bench`.
  */
 import {keyBucket} from '../base/crc16.ts'
 import {Prng} from '../base/prng.ts'
-import {AWAY_MS, LEASE_MS_DEFAULT} from '../constants.ts'
+import {Background} from './background.ts'
+import {Tuning} from './cluster/tuning.ts'
 import {ClusterStats} from './commands/server/cluster-stats.ts'
 import {Context, DONE, PARKED, WAITING} from './execution/context.ts'
 import {
@@ -33,7 +34,6 @@ import {jobOfBatch} from './routing/master/recorded-job.ts'
 import {FencedRequests} from './execution/running/fenced-requests.ts'
 import {Blocking} from './execution/waiting/blocking.ts'
 import {Databases} from './execution/database/databases.ts'
-import {Locality} from './execution/database/locality.ts'
 import {leaveDatabase} from './execution/admission/enter-database.ts'
 import {Effects} from './storage/changes/effects.ts'
 import {isOutOfMemory} from './storage/changes/not-applied.ts'
@@ -75,7 +75,6 @@ import {NO_DATABASE} from './execution/command/database-indexes.ts'
 import {SENTINEL_PORT_COMMANDS, answerAsSentinel} from './commands/sentinel/sentinel-port.ts'
 import {SentinelWatch} from './execution/sentinel/watch.ts'
 import {noteWrite} from './execution/session/written-buckets.ts'
-import {warnOfBusyScripts} from './execution/cluster-wide/busy-ping.ts'
 import {Runner} from './execution/script-runner/runner.ts'
 import {Backups} from './execution/backup/backups.ts'
 import {Undos} from './execution/undo/undos.ts'
@@ -94,13 +93,6 @@ import {Search} from './execution/search/search.ts'
 const FIRST_STEP_BUDGET = 1000
 /** The byte '-', with which every error reply begins. */
 const MINUS = 45
-/** The fraction of the remaining budget that one kind of background work may use. */
-const SHARE = 0.75
-/**
- * The extra budget for copying buckets to peers, as a fraction of the budget. It is small because clients wait
- * meanwhile.
- */
-const COPY_SHARE = 0.2
 
 export interface EngineOptions {
   /** 40 hex digits. */
@@ -164,16 +156,7 @@ export class Engine {
   borrowedMap: BorrowedMap | null = null
   readonly backups: Backups = new Backups(this)
   readonly undos: Undos = new Undos(this)
-  /** Writes to a bucket with fewer in-sync replicas than this are refused. 0 turns the check off. */
-  minReplicas = 0
-  /** How long the cluster waits for this node when it restarts. */
-  maxAwayMs = AWAY_MS
-  /** While this node is the Raft leader, it moves the cluster to leases of this length. */
-  leaseMs = LEASE_MS_DEFAULT
-  /** Whether functions may change their library's variables only in a cluster of one node, or on each node. */
-  functionVariables: 'one-node' | 'per-node' = 'one-node'
-  /** Whether group commit is on (cluster/peer/group-commit.ts). */
-  hasGroupCommit = false
+  readonly tuning = new Tuning()
   /**
    * Why this node cannot write its Raft state to disk, and how to fix that; empty if it can. While this is set, the
    * node does not vote.
@@ -183,11 +166,12 @@ export class Engine {
   firstStepBudget = FIRST_STEP_BUDGET
 
   readonly lookAhead: LookAhead
+  /** Null until a client has used a script or a function. */
+  startedScripting: Scripting<Context> | null = null
 
   /** The context of the running request. During a step of a hold, this is the hold's context. */
   #context: Context
-  readonly #locality = new Locality(this.databases)
-  #scripting: Scripting<Context> | null = null
+  readonly #background: Background = new Background(this)
   #sentinelTable: CommandTable | null = null
 
   constructor(options: EngineOptions, host: Host) {
@@ -220,7 +204,7 @@ export class Engine {
   }
 
   get scripting(): Scripting<Context> {
-    return (this.#scripting ??= new Scripting(this, new Runner(this, this.random.next32())))
+    return (this.startedScripting ??= new Scripting(this, new Runner(this, this.random.next32())))
   }
 
   tableOf({isOfSentinelPort}: Session): CommandTable {
@@ -363,7 +347,7 @@ export class Engine {
     this.waits.forget(session)
     this.backups.forget(session)
     this.undos.forget(session)
-    this.#scripting?.forget(session)
+    this.startedScripting?.forget(session)
   }
 
   /** Runs a queued command of a transaction, whose checks were made when it was queued. */
@@ -411,29 +395,7 @@ export class Engine {
   /** Runs timers and periodic upkeep. The driver calls this about ten times a second. */
   tick(unixMs: number): void {
     this.setTime(unixMs)
-    this.stats.usedBytesPeak = Math.max(this.stats.usedBytesPeak, this.keyspace.memory.usedBytes)
-    // Requests that wait at a fence are among the paused ones, and try again at each tick.
-    if (this.pause.tick(unixMs) || !this.pause.isOn) this.parking.wakePaused()
-    if (this.tracking.owesKeys) this.tracking.tellOwed()
-    this.keyspace.receipts.tick(unixMs)
-    this.faults.damaged.tick()
-    this.defrag.tick()
-    this.search.tick()
-    this.waits.look('tick')
-    this.calls.tick()
-    this.handedLogins.tick()
-    this.databaseSizes.tick()
-    this.clusterStats.tick()
-    this.backups.tick()
-    this.events.tick()
-    this.tagUsage.share()
-    this.stats.hotKeys.tick(unixMs)
-    this.sentinel.tick()
-    if (this.cluster) this.#locality.tick(this.cluster)
-    this.#scripting?.tick(unixMs)
-    if (this.#scripting) warnOfBusyScripts(this)
-    this.blocking.tick(unixMs)
-    if (this.hasWork) this.host.requestWork()
+    this.#background.tick(unixMs)
   }
 
   /** A random number, 0 <= x < 1. */
@@ -442,7 +404,7 @@ export class Engine {
   }
 
   get hasWork(): boolean {
-    return this.#isBusy || this.eviction.isOver || this.keyspace.wheel.size > 0
+    return this.#background.hasWork
   }
 
   #mayExpire(bucket: number, node: number): boolean {
@@ -459,45 +421,9 @@ export class Engine {
     return this.pause.isOn && (this.#context.command.bits & IS_WRITE) === 0 && !this.effects.isTentative
   }
 
-  get #isBusy(): boolean {
-    return this.#isBusyHere || (this.cluster?.master.copier.isBusy ?? false)
-  }
-
-  get #isBusyHere(): boolean {
-    return (
-      this.keyspace.hasGarbage ||
-      this.parking.hasWork ||
-      this.search.indexes.hasWork ||
-      (this.defrag.isBusy && !this.cluster?.master.copier.isBusy) ||
-      this.expiry.isBehind ||
-      this.tracking.isOver
-    )
-  }
-
   /** Does background work on at most about `budget` keyspace nodes. Returns true if more work is ready now. */
   work(budget: number): boolean {
-    // Each kind of work leaves some budget for the next ones, because clients can create any amount of each.
-    let left = budget
-    left -= left * SHARE - this.parking.work(left * SHARE)
-    if (this.blocking.isReady) this.blocking.serve()
-    this.calls.work()
-    this.tagUsage.share()
-    const owesAnswers = this.blocking.deliver()
-    this.waits.look('work')
-    const isResting = this.#scripting?.work() ?? false
-    left -= left * SHARE - this.expiry.work(this.now, left * SHARE)
-    left -= left * SHARE - this.keyspace.collect(left * SHARE)
-    left -= left * SHARE - this.search.indexes.work(left * SHARE)
-    const room = this.eviction.work(left)
-    const isEvicting = room >= 0 && this.eviction.isOver
-    if (room >= 0) left = room
-    const {cluster} = this
-    const isCopying = cluster?.work(budget * COPY_SHARE) ?? false
-    // Do not defragment while buckets are copied away: they will free whole pages, so moving their keys is wasted.
-    if (!cluster?.master.copier.isBusy) this.defrag.work(left)
-    if (this.tracking.isOver) this.tracking.makeRoom()
-    if (this.tracking.owesKeys) this.tracking.tellOwed()
-    return this.#isBusyHere || isCopying || isEvicting || isResting || owesAnswers
+    return this.#background.work(budget)
   }
 
   /**

@@ -357,7 +357,7 @@ export class Cluster {
    */
   record(now?: number): void {
     this.relay.sendMessages()
-    const bytes = now !== undefined && this.#engine.hasGroupCommit ? this.sets.delayableBytes : 0
+    const bytes = now !== undefined && this.#engine.tuning.hasGroupCommit ? this.sets.delayableBytes : 0
     if (!this.gate.groupCommit.gathers(bytes, now ?? 0)) this.sets.flush()
     this.journal?.flush()
   }
@@ -407,7 +407,7 @@ export class Cluster {
       map: () => this.map,
       appliedIndex: () => this.#appliedIndex,
       unixMs: () => this.#engine.effects.time,
-      wantedLeaseMs: () => this.#engine.leaseMs,
+      wantedLeaseMs: () => this.#engine.tuning.leaseMs,
       memory: this.memory.reports,
       formerLeader: this.#formerLeader,
       packetAt: ({index}: Member) => this.links.ofMember(index)?.heardAt ?? Number.NEGATIVE_INFINITY,

@@ -1,4 +1,5 @@
 /** The interfaces through which the cluster layer uses the layers above it. The engine implements them. */
+import type {Tuning} from './tuning.ts'
 import type {Effects} from '../storage/changes/effects.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {Member, MemberInfo} from './map/member.ts'
@@ -64,9 +65,7 @@ export interface ClusterEngine {
   readonly users: {readonly nodePassword: string}
   readonly faults: {readonly damaged: {resigned(bucket: number): void}}
   readonly diskProblem: string
-  readonly maxAwayMs: number
-  readonly leaseMs: number
-  readonly hasGroupCommit: boolean
+  readonly tuning: Tuning
   /** The cluster sets this field. From then on, replies wait until the replicas have the data that they depend on. */
   gate: Gate | null
   /** Puts the databases, users and settings of a changed cluster map into effect. */

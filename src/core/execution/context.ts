@@ -59,7 +59,6 @@ export const ELSEWHERE = 3
 
 /** The engine's full interface for commands. ports.ts has the narrower ones. */
 export interface CommandPort extends DataPort, ClusterPort, ServerPort {
-  minReplicas: number
   readonly firstStepBudget: number
   readonly scripting: Scripting<Context>
   readonly databases: Databases

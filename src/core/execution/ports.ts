@@ -7,6 +7,7 @@ import type {HandedLogins} from './session/handed-logins.ts'
 import type {Users} from './acl/users.ts'
 import type {Figures} from './stats/ledger.ts'
 import type {Blocking} from './waiting/blocking.ts'
+import type {Tuning} from '../cluster/tuning.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 import type {CommandTable} from './command/command-table.ts'
 import type {LateReply, Waits} from './waiting/waits.ts'
@@ -64,9 +65,8 @@ export interface ClusterPort {
   readonly users: Users
   readonly table: CommandTable
   readonly eviction: Eviction
-  readonly minReplicas: number
+  readonly tuning: Tuning
   readonly diskProblem: string
-  functionVariables: 'one-node' | 'per-node'
 }
 
 /**
@@ -149,10 +149,6 @@ export interface ServerPort {
   borrowedMap: BorrowedMap | null
   readonly bootstrap: BootstrapWait | null
   readonly sentinel: SentinelWatch
-  minReplicas: number
-  maxAwayMs: number
-  leaseMs: number
-  hasGroupCommit: boolean
   unpause(): void
   leave(session: Session): void
 }

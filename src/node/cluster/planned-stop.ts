@@ -26,7 +26,7 @@ export interface Departure {
   readonly note?: string
 }
 
-type StopEngine = Pick<Engine, 'cluster' | 'minReplicas' | 'maxAwayMs' | 'events'>
+type StopEngine = Pick<Engine, 'cluster' | 'tuning' | 'events'>
 
 /**
  * Asks the cluster to approve a stop. Resolves to the reason if the cluster refuses. Otherwise it resolves to null, and
@@ -113,7 +113,8 @@ export function workLeft(cluster: Cluster | null): string {
   return count === 0 ? closing : `${countText(count, 'bucket')} left to hand over`
 }
 
-function wishOf({minReplicas, maxAwayMs}: StopEngine, mode: StopWish['mode'], isForced: boolean): StopWish {
+function wishOf({tuning}: StopEngine, mode: StopWish['mode'], isForced: boolean): StopWish {
+  const {minReplicas, maxAwayMs} = tuning
   return {mode, isForced, waitMs: maxAwayMs, minCopies: minReplicas + 1}
 }
 

@@ -147,7 +147,7 @@ export class ClusterMemory {
       isSteady: !effects.keyspace.hasGarbage,
       isCache: POLICIES[eviction.policy]?.isVolatile === false,
       hasLog: journal?.isOn ?? false,
-      isOverdue: this.#lackSince !== null && now - this.#lackSince >= this.#engine.maxAwayMs,
+      isOverdue: this.#lackSince !== null && now - this.#lackSince >= this.#engine.tuning.maxAwayMs,
     }
   }
 

@@ -35,7 +35,8 @@ export function roomFields(engine: ClusterPort): object {
  * buckets as arguments: the reason why they cannot move there, if any.
  */
 export function room(c: Context): void {
-  const {cluster, minReplicas} = c.engine
+  const {cluster} = c.engine
+  const {minReplicas} = c.engine.tuning
   if (c.argc === 3)
     return c.out.bulkString(JSON.stringify({losses: cluster ? forecastLosses(cluster) : [], minReplicas}))
   const buckets = c.argc === 5 ? parseBuckets(c.text(4)) : null

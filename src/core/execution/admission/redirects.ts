@@ -53,7 +53,7 @@ const DISK_FAILS = 'MISCONF Errors writing to the AOF file: '
  * all served buckets.
  */
 export function writeRefusal(engine: ClusterPort, bucket: number): string | null {
-  if (engine.minReplicas > 0 && lacksReplicas(engine, bucket)) return ERR_NO_REPLICAS
+  if (engine.tuning.minReplicas > 0 && lacksReplicas(engine, bucket)) return ERR_NO_REPLICAS
   const disk = engine.cluster?.disk
   return disk && disk.problem !== '' && lacksDisk(engine, bucket) ? DISK_FAILS + disk.problem : null
 }
@@ -64,7 +64,7 @@ export function refusedWrites(engine: ClusterPort): WriteRefusal[] {
   const isDiskBad = (engine.cluster?.disk?.problem ?? '') !== ''
   const refusals: Readonly<Record<WriteRefusal, boolean>> = {
     memory: engine.eviction.isExhausted,
-    'min-replicas': engine.minReplicas > 0 && lacksReplicas(engine, -1),
+    'min-replicas': engine.tuning.minReplicas > 0 && lacksReplicas(engine, -1),
     disk: isDiskBad && lacksDisk(engine, -1),
   }
   return WRITE_REFUSALS.filter((reason) => refusals[reason])
@@ -89,7 +89,8 @@ function lacksDisk({cluster, roles}: ClusterPort, bucket: number): boolean {
 }
 
 /** True if the bucket has fewer in-sync replicas than `minReplicas`. Bucket -1 checks all served buckets. */
-function lacksReplicas({cluster, minReplicas, roles}: ClusterPort, bucket: number): boolean {
+function lacksReplicas({cluster, tuning, roles}: ClusterPort, bucket: number): boolean {
+  const {minReplicas} = tuning
   if (!cluster) return true
   if (bucket >= 0) return cluster.map.copyCount(bucket) <= minReplicas
   for (let one = 0; one < BUCKET_COUNT; one++) {

@@ -95,8 +95,8 @@ export class Libraries {
 
   /** Below LEVEL_10, some nodes would not refuse, so none does. */
   get #mayKeep(): boolean {
-    const {cluster, functionVariables} = this.#engine
-    if (cluster === null || functionVariables === 'per-node' || cluster.map.level < LEVEL_10) return true
+    const {cluster, tuning} = this.#engine
+    if (cluster === null || tuning.functionVariables === 'per-node' || cluster.map.level < LEVEL_10) return true
     return cluster.map.members.filter((member) => member?.isVoterOnly === false).length <= 1
   }
 

@@ -41,8 +41,8 @@ export function injectFirewall(sim: SimCluster, node: SimNode, random: Prng): bo
  */
 export function injectLeaseChange(sim: SimCluster, random: Prng): boolean {
   for (const {engine} of sim.running()) {
-    engine.leaseMs = LEASES_MS[random.below(LEASES_MS.length)]!
-    engine.hasGroupCommit = engine.leaseMs !== LEASE_MS_DEFAULT
+    engine.tuning.leaseMs = LEASES_MS[random.below(LEASES_MS.length)]!
+    engine.tuning.hasGroupCommit = engine.tuning.leaseMs !== LEASE_MS_DEFAULT
   }
   sim.trace('fault: the nodes want other leases')
   return true

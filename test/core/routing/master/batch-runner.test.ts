@@ -138,7 +138,7 @@ test('a large SET keeps the frame that it built in steps, and only its receipt f
 test('a second attempt gets the recorded replies before any refusal, and runs the rest', () => {
   const master = new Master()
   master.run(['INCR n', 'GET n', 'INCR n'], {end: 5, writeEnd: 5})
-  master.engine.minReplicas = 1
+  master.engine.tuning.minReplicas = 1
   const replies = master.run(['GET n', 'INCR n', 'GET n', 'INCR n'], {attempt: 2, first: 1})
   expect(replies).toEqual(['1', 2, '2', expect.stringMatching(/^-NOREPLICAS/)])
 })

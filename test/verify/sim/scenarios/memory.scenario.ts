@@ -97,7 +97,7 @@ export const memory: readonly Scenario[] = [
     options: {...THREE, kinds: ['counter']},
     *script(stage) {
       stage.sim.memory.fill(0.97, 'allkeys-lru')
-      for (const {engine} of stage.sim.running()) engine.maxAwayMs = WAIT_MS
+      for (const {engine} of stage.sim.running()) engine.tuning.maxAwayMs = WAIT_MS
       stage.lose(follower(stage), 'kill')
       yield isShort(stage)
       yield stage.wait(WAIT_MS - 1_500)
@@ -112,7 +112,7 @@ export const memory: readonly Scenario[] = [
     options: THREE,
     *script(stage) {
       stage.sim.memory.fill(0.85, 'volatile-lru')
-      for (const {engine} of stage.sim.running()) engine.maxAwayMs = 500
+      for (const {engine} of stage.sim.running()) engine.tuning.maxAwayMs = 500
       stage.lose(follower(stage), 'kill')
       yield isShort(stage)
       yield stage.wait(2_000)
