@@ -19,7 +19,7 @@ import {RecordCursor, RecordWriter} from '../../record/codec.ts'
 import {BucketSnapshot} from '../../core/storage/keyspace/bucket-snapshot.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
 import {ROLE_FOREIGN} from '../../core/cluster/replication/roles.ts'
-import {nameOfKept, OlderSavefiles, SavedBuckets} from './older-savefiles.ts'
+import {nameOfKept, KeptSavefiles, SavedBuckets} from './kept-savefiles.ts'
 import {loadSavefile, markUsed, SavefileWriter, savefileExists} from '../../savefile/savefile.ts'
 import type {NodeId} from '../../base/brand.ts'
 import type {Engine} from '../../core/engine.ts'
@@ -62,13 +62,13 @@ export class Saver {
   #isCancelled = false
   /** A summary of the loaded file, until the cluster has accepted its data and `markUsed` is called. Otherwise null. */
   #loaded: {readonly buckets: SavedBuckets; readonly succeeds: number} | null = null
-  readonly #older: OlderSavefiles
+  readonly #kept: KeptSavefiles
 
   /** `address` returns the node's client address. */
   constructor(engine: Engine, path: string, log: NodeLog, address: () => string) {
     this.#engine = engine
     this.path = path
-    this.#older = new OlderSavefiles(log, address, (clusterId, bucket) => isElsewhere(engine, clusterId, bucket))
+    this.#kept = new KeptSavefiles(log, address, (clusterId, bucket) => isElsewhere(engine, clusterId, bucket))
     this.lastSaveAt = engine.now
   }
 
@@ -82,7 +82,7 @@ export class Saver {
 
   /** Called when lost buckets of the cluster start again empty. */
   restarted(): void {
-    this.#older.restarted()
+    this.#kept.restarted()
   }
 
   /**
@@ -109,8 +109,8 @@ export class Saver {
       try {
         const saved = new SavedBuckets()
         const keys = await this.#writeBuckets(file, saved)
-        const {crc} = await file.commit(keys, await this.#older.beforeSave(this.path, saved))
-        this.#older.remember('written', crc, saved)
+        const {crc} = await file.commit(keys, await this.#kept.beforeSave(this.path, saved))
+        this.#kept.remember('written', crc, saved)
       } catch (error) {
         await file.abort()
         throw error
@@ -254,7 +254,7 @@ export class Saver {
       await nextTurn()
     })
     this.#loaded = {buckets, succeeds: summary.succeeds ?? 0}
-    this.#older.remember('loaded', summary.crc, buckets)
+    this.#kept.remember('loaded', summary.crc, buckets)
     const expired = await dropExpired(engine)
     this.#changesAtSave = engine.effects.changes
     return {summary, keys: engine.keyspace.keyCount, expired, epochs: summary.listsBuckets ? epochs : null}
@@ -267,7 +267,7 @@ export class Saver {
   async markUsed(): Promise<string> {
     const {buckets, succeeds} = this.#loaded!
     this.#loaded = null
-    await this.#older.beforeMarked(this.path, buckets, succeeds)
+    await this.#kept.beforeMarked(this.path, buckets, succeeds)
     return markUsed(this.path)
   }
 }

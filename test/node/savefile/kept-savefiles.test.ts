@@ -11,7 +11,7 @@ import {moveBuckets} from '../../../src/cli/buckets/move.ts'
 import {linkTo} from '../../../src/cli/connection/connect.ts'
 import {SAVEFILES_KEPT_MAX} from '../../../src/constants.ts'
 import {SILENT_LOG, type NodeLog} from '../../../src/node/log.ts'
-import {nameOfKept, OlderSavefiles, SavedBuckets} from '../../../src/node/savefile/older-savefiles.ts'
+import {nameOfKept, KeptSavefiles, SavedBuckets} from '../../../src/node/savefile/kept-savefiles.ts'
 import {makeRecord} from '../../record/make.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
@@ -155,7 +155,7 @@ describe('older savefiles that are kept', () => {
     const place = makePlace()
     copyFileSync(new URL(import.meta.url), place.saveFile)
     const {log, said} = warnings()
-    await new OlderSavefiles(
+    await new KeptSavefiles(
       log,
       () => 'host:1',
       () => false,
@@ -167,7 +167,7 @@ describe('older savefiles that are kept', () => {
   test('are not more than so many, unless each has the only keys of a bucket', async () => {
     const place = makePlace()
     const {log, said} = warnings()
-    const older = new OlderSavefiles(
+    const older = new KeptSavefiles(
       log,
       () => 'host:1',
       () => false,
@@ -207,7 +207,7 @@ describe('older savefiles that are kept', () => {
     const pile = Array.from({length: PILE - 1}, (_, i) => nameOfKept(place.saveFile, i))
     for (const [bucket, file] of [...pile, place.saveFile].entries())
       await saveRecords(file, [makeRecord({bucket, seq: 7, key: 'k', value: 'v'})])
-    const older = new OlderSavefiles(
+    const older = new KeptSavefiles(
       SILENT_LOG,
       () => 'host:1',
       () => isElsewhere,

@@ -66,7 +66,7 @@ export class SavedBuckets {
 /** True if this node is in the given cluster, and another live node is the bucket's master. */
 export type IsElsewhere = (clusterId: string | undefined, bucket: number) => boolean
 
-export class OlderSavefiles {
+export class KeptSavefiles {
   readonly #log: NodeLog
   readonly #address: () => string
   readonly #isElsewhere: IsElsewhere
