@@ -26,7 +26,7 @@ export const WRITES: readonly (readonly Arg[])[] = [
   ...Array.from({length: 300}, (_, i) => ['SET', `key:${i}`, `value ${i}`]),
 ]
 
-const READS: readonly (readonly Arg[])[] = [
+export const READS: readonly (readonly Arg[])[] = [
   ['DBSIZE'],
   ['GET', 'plain'],
   ['GET', ''],
