@@ -48,8 +48,11 @@ async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<v
   const {brought, acceptsLoss, isOver} = wanted
   // The node knows which buckets are lost only after it is admitted.
   while (!cluster.isAdmitted && !isOver()) await sleep(RETRY_MS)
-  if (brought?.isNamed && !cluster.bucketRoles.isFounder && !isOver()) keepOnlyLost(cluster, wanted.engine)
-  if (brought) await restore(cluster, brought, log, isOver)
+  const isPartial = brought?.isNamed && !cluster.bucketRoles.isFounder && !isOver()
+  const kept = isPartial ? keepOnlyLost(cluster, wanted.engine) : null
+  // A bucket that is lost only later has been dropped, and restoring it would make it empty.
+  const isOurs = (bucket: number): boolean => (kept?.has(bucket) ?? true) && brought!.mayRestore(bucket, cluster.map)
+  if (brought) await restore(cluster, isOurs, log, isOver)
   if (acceptsLoss && (!brought?.isNamed || cluster.bucketRoles.isFounder)) await giveUp(cluster, log, isOver)
   if (isOver() || !brought) return
   noteStillLost(cluster, log)
@@ -61,16 +64,22 @@ async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<v
 
 /**
  * Drops the loaded buckets that are not lost, and checks that the rest fits in memory. This must precede claiming a
- * bucket, because a master above its memory limit evicts keys. Errors: E_TARGET.
+ * bucket, because a master above its memory limit evicts keys. Returns the lost buckets. Errors: E_TARGET.
  */
-function keepOnlyLost({map, replica}: Cluster, engine: Engine): void {
+function keepOnlyLost(cluster: Cluster, engine: Engine): ReadonlySet<number> {
+  const {map, replica} = cluster
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.master[bucket] !== NO_NODE) replica.dropLoaded(bucket)
   requireFit(engine, 'The data of the lost buckets', 'Raise the limit, and start the node again.')
+  return new Set(lostBuckets(cluster))
 }
 
-async function restore(cluster: Cluster, brought: Brought, log: NodeLog, isOver: () => boolean): Promise<void> {
+async function restore(
+  cluster: Cluster,
+  isOurs: (bucket: number) => boolean,
+  log: NodeLog,
+  isOver: () => boolean,
+): Promise<void> {
   const {id: node, incarnation} = cluster.self
-  const isOurs = (bucket: number): boolean => brought.mayRestore(bucket, cluster.map)
   const restored = await untilNone(cluster, isOurs, isOver, (buckets) =>
     cluster.propose({type: 'restore', node, incarnation, buckets}),
   )
