@@ -43,7 +43,7 @@ export const ERROR_KINDS = {
   E_DATA_DIR_IN_USE: {exitCode: EXIT.failed, when: 'A running node uses the data dir.'},
   E_LEVEL: {
     exitCode: EXIT.failed,
-    when: 'A node needs a newer kv for the feature level that its cluster uses or is upgrading to.',
+    when: "A node needs a newer kv for its cluster's feature level, or the cluster needs an offline upgrade.",
   },
   E_SAVEFILE: {exitCode: EXIT.failed, when: 'The savefile is truncated, damaged, not a kv savefile, or too new.'},
   E_BACKUP: {

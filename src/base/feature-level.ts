@@ -45,6 +45,8 @@ import {assert} from './assert.ts'
 
 /** The level of any node, file or message that names no level. */
 export const LEVEL_FIRST = 1
+/** The lowest level that this kv serves at. */
+export const LEVEL_OLDEST = 9
 /** The highest level that this kv can work at. */
 export const FEATURE_LEVEL = 10
 /** The one gate for all that version 0.10 adds to entries, records and messages. */

@@ -174,7 +174,7 @@ async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, 
   const address = announced(options.announce ?? options.host, port)
   if (!isShut && mustBootstrap(options, stored)) await awaitCluster(parts, options, stored, address, log)
   driver.borrowMap(address)
-  const loading = loadAll(engine, options, {...disks, driver, saver}, log)
+  const loading = driver.requireUpgradable(address).then(() => loadAll(engine, options, {...disks, driver, saver}, log))
   const {loaded, content} = await driver.checkWhile(address, openWhileLoading(server, engine, loading, isShut))
   const keysLoaded = engine.keyspace.keyCount
   await driver.prepare()

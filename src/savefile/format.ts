@@ -30,13 +30,13 @@
  * bucket without a CLEAR was lost or belonged to another node, and its content is unknown. Files of an older kv lack
  * that flag, and count as the content of all buckets.
  *
- * Format 2 is for files with records of parts (record/op.ts), which format 1 cannot hold. This version reads it but
- * does not write it.
+ * This version writes format 6, and reads all formats. Each adds something to the one before it:
  *
- * Format 3 is for files with scripts or functions. Their catalog (record/catalog.ts) is between the header and the
- * first batch. Format 4 adds users to the catalog. An older kv, which would serve the data without them, refuses it.
- * Format 5 is written from feature level 7 on, and may have PARTS records. A catalog of 0 bytes means that there is
- * none. Format 6 is written from feature level 8 on, and may have RECEIPT records.
+ *   2   records of parts (record/op.ts)
+ *   3   a catalog of scripts and functions (record/catalog.ts), between the header and the first batch
+ *   4   users in the catalog
+ *   5   PARTS records. A catalog of 0 bytes means that there is none
+ *   6   RECEIPT records
  *
  * The header's 128 bytes and their CRC keep their position in all later formats, so that an older kv can reliably
  * report "newer" instead of "damaged".
@@ -45,16 +45,14 @@ import {crc32} from 'node:zlib'
 import {encodeCatalog, type CatalogContent} from '../record/catalog.ts'
 import type {NodeId} from '../base/brand.ts'
 import {assert} from '../base/assert.ts'
-import {LEVEL_PACKED_PARTS, LEVEL_RECEIPTS} from '../base/feature-level.ts'
 import {KV_VERSION, TIME_MS_MAX} from '../constants.ts'
 import type {Fault} from '../record/codec.ts'
 
-export const SAVEFILE_FORMAT = 1
-const SAVEFILE_FORMAT_MAX = 6
+const FORMAT_FIRST = 1
 const FORMAT_WITH_CATALOG = 3
 const FORMAT_WITH_USERS = 4
 const FORMAT_WITH_PARTS = 5
-const FORMAT_WITH_RECEIPTS = 6
+const SAVEFILE_FORMAT = 6
 export const SAVEFILE_HEADER_BYTES = 128
 export const SAVEFILE_FOOTER_BYTES = 56
 
@@ -77,7 +75,7 @@ export interface SavefileMeta {
    * BGSAVE it may have.
    */
   readonly isOfStop?: boolean
-  /** The cluster's feature level, which a cluster that restarts from the file keeps. Absent: the first level. */
+  /** The cluster's feature level. 0.9 and older create a cluster at that level from the file. */
   readonly level?: number
   /** The nodes of its cluster were started with a password. kv 0.6 and older neither write nor read this. */
   readonly needsPassword?: boolean
@@ -139,13 +137,6 @@ function writeUInt64(buf: Buffer, n: number, off: number): void {
   buf.writeUInt32LE(Math.floor(n / 2 ** 32), off + 4)
 }
 
-/** The oldest format that can hold the file, so that as many versions as possible can read it. */
-function formatOf({level = 0, catalog}: SavefileMeta): number {
-  if (level >= LEVEL_RECEIPTS) return FORMAT_WITH_RECEIPTS
-  if (level >= LEVEL_PACKED_PARTS) return FORMAT_WITH_PARTS
-  return catalog?.users ? FORMAT_WITH_USERS : catalog ? FORMAT_WITH_CATALOG : SAVEFILE_FORMAT
-}
-
 /** Returns the header, followed by the catalog. */
 export function encodeHeader(meta: SavefileMeta): Buffer {
   assert(ID_DIGITS.test(meta.nodeId), 'a node id has 40 hex digits')
@@ -155,13 +146,12 @@ export function encodeHeader(meta: SavefileMeta): Buffer {
   const header = Buffer.alloc(SAVEFILE_HEADER_BYTES)
   MAGIC.copy(header, 0)
   const catalog = meta.catalog ? encodeCatalog(meta.catalog) : Buffer.alloc(0)
-  const format = formatOf(meta)
-  header.writeUInt16LE(format, 6)
+  header.writeUInt16LE(SAVEFILE_FORMAT, 6)
   header.writeUInt32LE(catalog.length, CATALOG_OFF)
   header.writeUInt32LE(crc32(catalog), CATALOG_OFF + 4)
   header.writeUInt8(KINDS.indexOf(meta.kind) + 1, 8)
   const flags = (meta.listsBuckets ? FLAG_LISTS_BUCKETS : 0) | (meta.isOfStop ? FLAG_OF_STOP : 0)
-  const users = format >= FORMAT_WITH_PARTS && meta.catalog?.users ? FLAG_HAS_USERS : 0
+  const users = meta.catalog?.users ? FLAG_HAS_USERS : 0
   header.writeUInt8(flags | users | (meta.needsPassword ? FLAG_NEEDS_PASSWORD : 0), 9)
   header.writeUInt16LE(meta.level ?? 0, LEVEL_OFF)
   writeUInt64(header, meta.createdUnixMs, 16)
@@ -203,9 +193,9 @@ export function decodeHeader(buf: Buffer, off: number): SavefileHeader | Fault<S
   const versionBytes = header.subarray(VERSION_OFF, VERSION_OFF + VERSION_BYTES)
   const kvVersion = versionBytes.toString('latin1').replace(/[^\x20-\x7e].*$/s, '')
   const format = header.readUInt16LE(6)
-  if (format < SAVEFILE_FORMAT || format > SAVEFILE_FORMAT_MAX) {
-    const age = format > SAVEFILE_FORMAT_MAX ? 'a newer' : 'an unknown'
-    const reads = `this kv (${KV_VERSION}) reads format ${SAVEFILE_FORMAT_MAX}`
+  if (format < FORMAT_FIRST || format > SAVEFILE_FORMAT) {
+    const age = format > SAVEFILE_FORMAT ? 'a newer' : 'an unknown'
+    const reads = `this kv (${KV_VERSION}) reads format ${SAVEFILE_FORMAT}`
     return fault('version', 6, `written by ${age} kv (${kvVersion || '?'}) in format ${format}; ${reads}`)
   }
   const kind = KINDS[header.readUInt8(8) - 1]

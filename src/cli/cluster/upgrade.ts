@@ -2,7 +2,7 @@
  * Shows the cluster's feature level and the level that each node supports, and raises it. The level never rises
  * automatically, because that prevents a downgrade (base/feature-level.ts).
  */
-import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../base/feature-level.ts'
+import {FEATURE_LEVEL, LEVEL_FIRST, LEVEL_OLDEST, levelOf} from '../../base/feature-level.ts'
 import {KvError} from '../../errors.ts'
 import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {untilState} from '../../tools/cluster/wait.ts'
@@ -13,14 +13,15 @@ export interface Levels {
   readonly now: number
   /** The highest level that any member supports. */
   readonly newest: number
-  /** The members that do not support `newest`. */
+  /** The members that keep the cluster from rising to `newest`. */
   readonly late: readonly MemberState[]
 }
 
 export function levelsOf({level = LEVEL_FIRST, members}: ClusterState): Levels {
   const reach = (member: MemberState): number => levelOf(member.incarnation)
   const newest = Math.max(level, ...members.map(reach))
-  return {now: level, newest, late: members.filter((member) => reach(member) < newest)}
+  // After an offline upgrade, a member that has not returned yet is listed with its old version.
+  return {now: level, newest, late: newest > level ? members.filter((member) => reach(member) < newest) : []}
 }
 
 /** The member's version, for display. Nodes of the first feature level do not report theirs. */
@@ -28,8 +29,14 @@ export function versionOf({version}: MemberState): string {
   return version === undefined ? 'before 0.2' : version.replace(/[^\x21-\x7e]/g, '?').slice(0, 20)
 }
 
-/** Errors: E_LEVEL, which names the members that hold the level back. */
-export function requireLevel({newest, late}: Levels): void {
+/** Errors: E_LEVEL, which names the members that hold the level back, or the offline upgrade. */
+export function requireLevel({now, newest, late}: Levels): void {
+  if (now < LEVEL_OLDEST && (newest < LEVEL_OLDEST || late.length > 0))
+    throw new KvError(
+      'E_LEVEL',
+      `The cluster is at feature level ${now}, and a rolling upgrade to this kv needs level ${LEVEL_OLDEST}.`,
+      'Stop all nodes with the old version, and start them with this one on the same data dirs.',
+    )
   if (late.length === 0) return
   const names = late.map(lateName)
   const hint = late.every(({isDown}) => isDown)

@@ -11,7 +11,7 @@
  * Until the cluster map lists this incarnation of the node, it serves nothing and executes nothing that peers send
  * (rule R1).
  */
-import {levelOf} from '../../base/feature-level.ts'
+import {LEVEL_OLDEST, levelOf} from '../../base/feature-level.ts'
 import {FAILURE_TIMEOUT_MS} from '../../constants.ts'
 import {EMPTY_STATE} from './consensus/durable-state.ts'
 import {Raft} from './consensus/raft.ts'
@@ -262,6 +262,8 @@ export class Cluster {
    * Proposes a Raft entry, directly or through the leader. The proposal may be lost. `by` names the requesting client.
    */
   propose(wanted: MapEntry, by?: string): void {
+    // Before an offline upgrade, the log gets no entry that an older version could misread.
+    if (this.map.level < LEVEL_OLDEST && wanted.type !== 'genesis') return
     const entry = this.#engine.events.signed(wanted, by)
     if (this.raft.role === 'leader') {
       this.leader?.noteProposal(entry)

@@ -75,20 +75,15 @@
 import {assert} from '../../base/assert.ts'
 import {crc32Of} from '../../record/crc32.ts'
 import {joinCrc32} from '../../record/crc32-join.ts'
-import {LEVEL_PACKED_PARTS, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
 import {KV_VERSION, LOG_ENTRY_BYTES_MAX, TIME_MS_MAX} from '../../constants.ts'
 import {LOG_NOTE, LOG_RECORDS} from '../../record/log-entry.ts'
 import type {LogIdentity} from '../types.ts'
 
 export const SEGMENT_FORMAT = 1
-/**
- * Written from feature level 7 on: it may have records of PARTS (record/op.ts). Format 2 is read as the first; no
- * version writes it.
- */
+/** May have records of PARTS (record/op.ts). Format 2 is read as the first; no version has written it. */
 export const SEGMENT_FORMAT_WITH_PARTS = 3
-/** Written from feature level 8 on: it may have RECEIPT records. */
-const SEGMENT_FORMAT_WITH_RECEIPTS = 4
-const SEGMENT_FORMAT_MAX = 4
+/** May also have RECEIPT records. Nodes write this format, and `kv log compact` keeps an older one that it finds. */
+export const SEGMENT_FORMAT_MAX = 4
 export const BLOCK_HEAD_BYTES = 44
 export const BLOCK_HEAD = 128
 export const BLOCK_MARK = 129
@@ -120,12 +115,6 @@ const TRAILER_MAGIC = Buffer.from('KVLEND')
 const SKIPPABLE_MAGIC = 0x184d2a50
 const VERSION_OFF = 44
 const ID_DIGITS = /^[0-9a-f]{40}$/
-
-/** The oldest format that can hold the records of this feature level. */
-export function segmentFormatOf(level: number): number {
-  if (level >= LEVEL_RECEIPTS) return SEGMENT_FORMAT_WITH_RECEIPTS
-  return level >= LEVEL_PACKED_PARTS ? SEGMENT_FORMAT_WITH_PARTS : SEGMENT_FORMAT
-}
 
 /** The fields of a block's head that do not depend on its body. */
 export interface BlockPlace {

@@ -16,10 +16,10 @@ export interface LogWriterOptions extends UpkeepOptions {
   /** The number of the first segment, if the folder has none yet. Default 1. */
   readonly firstSegment?: number
   /**
-   * The feature level of the entries. If it needs a newer format, the segment is sealed, and the next has that format.
-   * Default: as the log was.
+   * The format that the next entries need. If it is newer than the log's, the segment is sealed, and the next has that
+   * format. Default: as the log was.
    */
-  readonly level?: () => number
+  readonly format?: () => number | undefined
   /** A call to the disk that takes longer counts as a failure. Default: no limit. */
   readonly hangMs?: number
   /** True while appends need not be synced at once. Default: they must. */

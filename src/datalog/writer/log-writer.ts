@@ -10,7 +10,7 @@ import {nodeLogFileSystem, type LogFileSystem} from '../log-fs.ts'
 import {recover, type Recovered} from './log-recovery.ts'
 import {bodyOf} from '../segment/large-body.ts'
 import {OpenSegment} from '../segment/open-segment.ts'
-import {BLOCK_HEAD_BYTES, SEGMENT_FORMAT_WITH_PARTS, segmentFormatOf} from '../segment/segment-format.ts'
+import {BLOCK_HEAD_BYTES, SEGMENT_FORMAT_WITH_PARTS} from '../segment/segment-format.ts'
 import {SealBypass, readBypass, removeBypass, type Bypassed} from './seal-bypass.ts'
 import {LogUpkeep} from './log-upkeep.ts'
 import {WriteQueue} from './write-queue.ts'
@@ -171,7 +171,7 @@ export class FolderWriter implements LogWriter {
   }
 
   get #wantedFormat(): number {
-    return Math.max(this.#table.format, this.#bypassed?.format ?? 0, segmentFormatOf(this.#options.level?.() ?? 0))
+    return Math.max(this.#table.format, this.#bypassed?.format ?? 0, this.#options.format?.() ?? 0)
   }
 
   get positions(): LogPositions {

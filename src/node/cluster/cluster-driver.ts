@@ -12,7 +12,7 @@
  * told to join another cluster while it runs (`meet`), and then starts over in the same process.
  */
 import {randomBytes} from 'node:crypto'
-import {LEVEL_FIRST, makeIncarnation} from '../../base/feature-level.ts'
+import {makeIncarnation} from '../../base/feature-level.ts'
 import {KV_VERSION} from '../../constants.ts'
 import type {Address} from '../../base/address.ts'
 import {Cluster} from '../../core/cluster/cluster.ts'
@@ -32,7 +32,6 @@ import {
   keptClusterId,
   keptAddresses,
   keptCreation,
-  keptLevel,
   keptPast,
   keptPlace,
   keptReplicas,
@@ -49,11 +48,12 @@ import {ClusterSearch, type Seeker} from './cluster-search.ts'
 import {WaitLog, lostMajority, waitReason} from './start-wait.ts'
 import {DiskWatch} from './disk-watch.ts'
 import {requireData, type ClusterDriverOptions} from './driver-options.ts'
-import {findPeers, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
+import {askOthers, findPeers, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
 import {LateReaders} from './loading-peers.ts'
 import {logEvent, logHistoryEvent} from './log-events.ts'
 import {requireOnlyWhile} from './duplicate-id-check.ts'
 import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
+import {OfflineUpgrade} from './offline-upgrade.ts'
 import {depart, type Departure} from './planned-stop.ts'
 import {StaleLogs} from '../journal/stale-logs.ts'
 import {refillLost} from './refill-lost.ts'
@@ -101,6 +101,11 @@ export class ClusterDriver implements ClusterHost {
   readonly #turnEnd: TurnEnd
   readonly #lateReaders = new LateReaders()
   #peers: readonly PeerAddress[] = []
+  readonly #upgrade = new OfflineUpgrade({
+    cluster: () => this.#cluster,
+    stored: () => this.#stored,
+    access: () => this.#access,
+  })
   readonly #search: ClusterSearch
   readonly #waitLog: WaitLog
   #wasReady = false
@@ -111,7 +116,7 @@ export class ClusterDriver implements ClusterHost {
   readonly #staleLogs: StaleLogs | null
   /** The reason why a peer rejected this node, or '' if none did. */
   #refusal = ''
-  /** The error to stop with if this node's cluster was recovered without it, or replaced by another cluster. */
+  /** The error to stop with if this node's cluster was recovered without it, was replaced, or runs an older kv. */
   #outcast: KvError | null = null
   #hasBegun = false
   /** The last known addresses of the cluster's other nodes. Empty if this node is alone. */
@@ -126,6 +131,7 @@ export class ClusterDriver implements ClusterHost {
     this.#waitLog = new WaitLog(log, nodeOptions.sharesOutput)
     this.#search = new ClusterSearch({
       log,
+      upgrade: this.#upgrade,
       seeker: () => this.#seeker,
       dial: (peers) => this.#net.setPeers(peers),
       startOver: () => this.#startOver(),
@@ -145,7 +151,7 @@ export class ClusterDriver implements ClusterHost {
         host: options.host,
         clusterId: () => nameBetweenNodes(this.#clusterId, this.#past),
         past: () => this.#past,
-        level: () => Math.max(this.#cluster?.map.level ?? LEVEL_FIRST, keptLevel(this.#stored.facts)),
+        level: () => this.#upgrade.peerLevel,
         secret: options.secret,
         isShut: () => isPeerPortShut(engine, options.secret, this.rejoin),
         certificates: options.certificates,
@@ -206,6 +212,17 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
+   * Checks that no older node runs in a cluster that needs the offline upgrade. Call it before the node opens its logs.
+   * `address` is this node's client address. Errors: E_LEVEL.
+   */
+  async requireUpgradable(address: Address): Promise<void> {
+    if (this.#stored.state === null || this.#upgrade.isCurrent) return
+    const {nodeId: id, host: listensOn} = this.#options
+    const {answers} = await askOthers(this.rejoin, {id, ...address, listensOn, access: this.#access})
+    await this.#upgrade.checkMembers(answers)
+  }
+
+  /**
    * Opens the data log and the journal, if the node has them. Call it before `listen`: opening takes a while, and the
    * cluster core never learns of a peer that connects before the core exists. Errors: E_JOIN, and the errors of a log
    * (E_LOG*).
@@ -238,7 +255,7 @@ export class ClusterDriver implements ClusterHost {
   get past(): JournalPast {
     const {state, facts} = this.#stored
     const isMember = state !== null && !hasLeft(facts)
-    return {isMember, hasLeft: hasLeft(facts), clusterId: keptClusterId(facts), level: keptLevel(facts)}
+    return {isMember, hasLeft: hasLeft(facts), clusterId: keptClusterId(facts)}
   }
 
   /**
@@ -290,7 +307,7 @@ export class ClusterDriver implements ClusterHost {
 
   /**
    * Resolves when the node serves, or is at least part of its cluster. `address` and `peerPort` are where clients and
-   * peers reach it. Errors: E_JOIN, those of `brought`.
+   * peers reach it. Errors: E_JOIN, E_LEVEL, those of `brought`.
    */
   async begin(address: Address, peerPort: number, brought: Brought | null): Promise<void> {
     const {nodeId: id, isVoterOnly, zone, core, dataLog, acceptsLoss} = this.#options
@@ -361,12 +378,13 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Makes this node, which must be alone and empty, join the cluster at these addresses. Errors: E_JOIN. If that
-   * cluster does not admit the node, it creates a new cluster of one.
+   * Makes this node, which must be alone and empty, join the cluster at these addresses. Errors: E_JOIN,
+   * E_LEVEL. If that cluster does not admit the node, it creates a new cluster of one.
    */
   async meet(...addresses: Address[]): Promise<void> {
     const found = await findPeers(addresses, this.#asker)
     if ('problems' in found) throw new KvError('E_JOIN', `cannot join: ${found.problems.join('; ')}`)
+    await this.#upgrade.checkSeed(found)
     // Check again, because finding the peers took a while and another MEET may have started.
     if (!this.#cluster?.isAdmitted || !isAlone(this.#cluster))
       throw new KvError('E_JOIN', 'it is joining, or a member of a cluster, already')
@@ -492,7 +510,9 @@ export class ClusterDriver implements ClusterHost {
 
   persist(write: RaftWrite): void {
     const done = (id: number): void => this.#input((c, now) => c.persisted(id, now))
-    this.#stored.storage.write(write, done, (error) => this.#disk.fail(error))
+    const failed = (error: Error): void => this.#disk.fail(error)
+    const {storage} = this.#stored
+    this.#upgrade.beforeWrite(write, () => storage.write(write, done, failed), failed)
   }
 
   setPeers(peers: readonly PeerAddress[]): void {
@@ -599,6 +619,10 @@ export class ClusterDriver implements ClusterHost {
     this.#isOut = isLast
     this.#savedUsers = this.#engine.users.stored
     const facts = factsOf(this.#cluster.map, this.#self!, this.#clusterId, isLast ? [] : this.#peers, this.#savedUsers)
-    await this.#factsKeeper.save(this.#stored.storage, {...facts, join: this.#options.typedJoin})
+    await this.#factsKeeper.save(this.#stored.storage, {
+      ...facts,
+      level: this.#upgrade.level,
+      join: this.#options.typedJoin,
+    })
   }
 }

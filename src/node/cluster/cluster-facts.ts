@@ -6,7 +6,6 @@ import {isSettingList, type StoredSetting} from '../../core/cluster/map/catalog.
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {spreadDatabase, type Spread} from '../../base/spread.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
-import {levelNeeded} from '../../core/cluster/map/entry.ts'
 import {clusterStopProblem} from '../../core/cluster/map/stops.ts'
 import {Raft} from '../../core/cluster/consensus/raft.ts'
 import {isUserList, type StoredUser} from '../../record/catalog.ts'
@@ -178,7 +177,7 @@ export function factsOf(
 ) {
   const others = map.members.filter((member) => member !== null && member.id !== self.id)
   const rejoin = others.map((member) => startFacts(member!))
-  const {level, wantsPassword, marks, givenUp} = map
+  const {wantsPassword, marks, givenUp} = map
   const past = marks.length > 0 && {marks, givenUp}
   const at = {host: self.host, port: self.port}
   return {
@@ -186,10 +185,9 @@ export function factsOf(
     at,
     peers,
     rejoin,
-    level,
     ...(wantsPassword && {wantsPassword}),
     ...past,
-    ...(peers.length === 0 && map.level >= levelNeeded('stopping') && {hasLogs: clusterStopProblem(map) === null}),
+    ...(peers.length === 0 && {hasLogs: clusterStopProblem(map) === null}),
     ...(users.length > 0 && {users}),
   }
 }

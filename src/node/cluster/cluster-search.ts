@@ -5,6 +5,7 @@ import {askWhileSlow} from './slow-seed.ts'
 import type {Address} from '../../base/address.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {KvError} from '../../errors.ts'
+import type {OfflineUpgrade} from './offline-upgrade.ts'
 import type {NodeLog} from '../log.ts'
 import type {PeerAddress} from '../peer/peer-net.ts'
 
@@ -25,6 +26,7 @@ export interface Seeker {
 
 interface SearchHost {
   readonly log: NodeLog
+  readonly upgrade: OfflineUpgrade
   seeker(): Seeker
   dial(peers: readonly PeerAddress[]): void
   /** Forgets the old cluster, and asks to join. */
@@ -73,6 +75,7 @@ export class ClusterSearch {
     this.#soughtAt = Number.POSITIVE_INFINITY
     const {answers, silent} = await askOthers(rejoin, asker)
     this.silent = silent
+    if (!(await this.#passes(this.#host.upgrade.checkMembers(answers)))) return
     await this.ask(answers.flatMap(({ownAddress}) => ownAddress ?? []))
   }
 
@@ -86,6 +89,7 @@ export class ClusterSearch {
     const isFree = hasLeft(stored.facts)
     this.#soughtAt = Number.POSITIVE_INFINITY
     const found = await findPeers(rejoin, {...asker, isFree, clusterId: isFree ? '' : clusterId})
+    if ('peers' in found && !(await this.#passes(host.upgrade.checkSeed(found)))) return null
     this.#soughtAt = performance.now()
     const isSought = cluster?.isAdmitted === false && cluster === host.seeker().cluster
     const located = (peer: PeerAddress): PeerAddress => reported.find(({id}) => id === peer.id) ?? peer
@@ -104,6 +108,17 @@ export class ClusterSearch {
     }
     host.dial(found.peers.map(located))
     return null
+  }
+
+  /** Resolves to false if the check of the feature level has failed, which stops a node that is not admitted. */
+  async #passes(check: Promise<void>): Promise<boolean> {
+    try {
+      await check
+      return true
+    } catch (error) {
+      if (this.#host.seeker().cluster?.isAdmitted === false) this.#host.castOut(error as KvError)
+      return false
+    }
   }
 
   get #knownPeers(): readonly PeerAddress[] {

@@ -12,7 +12,7 @@ import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
 import {KvError} from '../../errors.ts'
 import {askNode, type NodeAccess} from './ask-node.ts'
 import {isWaiter, type Waiter} from '../../core/cluster/membership/bootstrap-rule.ts'
-import {resolveAll} from './resolve-names.ts'
+import {resolveAll, type Target} from './resolve-names.ts'
 import type {PeerAddress} from '../peer/peer-net.ts'
 
 const TIMEOUT_MS = 2_000
@@ -24,6 +24,10 @@ interface Found {
 }
 
 export interface Answer extends Found {
+  /** The address that was asked. */
+  readonly from: Target
+  /** The feature level in the answering node's map. Undefined if that node runs 0.9 or older. */
+  readonly level: number | undefined
   /** Id of the node that answers. */
   readonly self: string
   /** The asking node's address in the answering node's map, or null if that map has no such member. */
@@ -47,7 +51,7 @@ export interface NoneFound {
   readonly hint: string
 }
 
-export type PeersFound = Found | NoneFound
+export type PeersFound = Answer | NoneFound
 
 /** The node that asks for peers: its id, address and credentials. */
 export interface Asker {
@@ -90,7 +94,7 @@ export async function findPeers(addresses: readonly Address[], self: Asker): Pro
       )
     } else {
       const peers = answer?.peers.filter(({id}) => id !== self.id) ?? []
-      if (answer && peers.length > 0) return {clusterId: answer.clusterId, peers}
+      if (answer && peers.length > 0) return {...answer, peers}
       const isWaiting = answer?.peers.length === 0
       isSlow ||= isWaiting
       problems.push(`${formatAddress(address)} ${isWaiting ? 'waits for other nodes itself' : 'is this node itself'}`)
@@ -169,7 +173,7 @@ export function notLetIn(why: string): KvError {
 }
 
 /** Asks the node at `address` for its cluster's members. Resolves to an Error if there is no usable answer. */
-export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS): Promise<Answer | Error> {
+export async function ask(address: Target, self: Asker, timeoutMs = TIMEOUT_MS): Promise<Answer | Error> {
   const {access, isFree = false} = self
   try {
     const {reply, ends} = await askNode(address, ['CLUSTER', 'PEERS'], access, timeoutMs)
@@ -178,7 +182,7 @@ export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS)
     const said = isError(reply) ? null : parsePeers(replyText(reply) ?? '', self.id)
     if (!said) return new Error('answers, but is not a kv node')
     requireReach(ends, self, address, said.ownHost)
-    return isFree && !said.isAdmitted ? {...said, peers: []} : said
+    return {...said, from: address, ...(isFree && !said.isAdmitted && {peers: []})}
   } catch (error) {
     return error as Error
   }
@@ -208,8 +212,8 @@ export function requireReach(
 }
 
 /** Parses the reply of CLUSTER PEERS (core/commands/cluster/cluster-state.ts). Returns null for any other text. */
-function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: string}) | null {
-  type Field = 'members' | 'clusterId' | 'isAdmitted' | 'self' | 'givenUp' | 'waitsAt' | 'waiter'
+function parsePeers(text: string, asker: string): (Omit<Answer, 'from'> & {readonly ownHost: string}) | null {
+  type Field = 'members' | 'clusterId' | 'level' | 'isAdmitted' | 'self' | 'givenUp' | 'waitsAt' | 'waiter'
   let said: Partial<Record<Field, unknown>> | null
   try {
     said = JSON.parse(text) as typeof said
@@ -226,6 +230,7 @@ function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: s
   const knowsUsGone = Array.isArray(said.givenUp) && said.givenUp.includes(asker)
   return {
     clusterId,
+    level: typeof said.level === 'number' ? said.level : undefined,
     peers,
     isAdmitted,
     ownHost: inMap?.host ?? '',

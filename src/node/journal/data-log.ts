@@ -31,8 +31,8 @@ const POLL_MS = 10
 export interface DataLogHost {
   /** Returns the cluster's id (40 hex digits), or '' while it is not known. */
   clusterId(): string
-  /** Returns the feature level of the records that are being appended. */
-  level(): number
+  /** Returns the format that new entries need, or undefined while the log must keep the one that it has. */
+  format(): number | undefined
   /** Called when all entries up to number `mark` are durable. */
   durable(mark: number): void
   /** Requests new snapshots of these buckets, so that old segments can be deleted. */
@@ -93,7 +93,7 @@ export class DataLog implements LogSink {
       identity: {clusterId, nodeId: this.#nodeId},
       segmentBytes,
       isDaily,
-      level: () => this.#host?.level() ?? 0,
+      format: () => this.#host?.format(),
       isCompressing: isCompressed,
       ...(keepBytes !== undefined && {keepBytes}),
       ...(keepDays !== undefined && {keepDays}),

@@ -1,4 +1,6 @@
 /** The interfaces between a node's logs (data-log.ts, journal-folder.ts) and its cluster core. */
+import {LEVEL_OLDEST} from '../../base/feature-level.ts'
+import {SEGMENT_FORMAT_MAX} from '../../datalog/segment/segment-format.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {ClusterDriverOptions} from '../cluster/driver-options.ts'
@@ -24,7 +26,8 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
   const {engine, incarnation} = owner
   const common = {
     clusterId: () => owner.cluster()?.map.clusterId ?? '',
-    level: () => owner.cluster()?.map.level ?? 0,
+    // Until an offline upgrade is agreed on, the old version must still be able to read the logs.
+    format: () => ((owner.cluster()?.map.level ?? 0) >= LEVEL_OLDEST ? SEGMENT_FORMAT_MAX : undefined),
     durable: (mark: number) => owner.input((core, now) => core.logged(mark, now)),
   }
   await dataLog?.begin(owner.clusterId, {

@@ -16,7 +16,6 @@
 import {readFile, rename, rm, stat, statfs} from 'node:fs/promises'
 import {dirname, join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
-import {LEVEL_RECEIPT_LOSSES} from '../../base/feature-level.ts'
 import {DISK_RETRY_MS, KV_VERSION} from '../../constants.ts'
 import {clusterOfLog} from '../../datalog/reader/log-reader.ts'
 import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.ts'
@@ -59,7 +58,6 @@ export interface JournalPast {
   readonly hasLeft: boolean
   /** The cluster's id, or '' if it is not known. */
   readonly clusterId: string
-  readonly level: number
 }
 
 interface Waiting {
@@ -110,13 +108,13 @@ export class JournalFolder implements JournalSink {
    * Loads the journal, if there is one, into the empty engine. Errors: E_LOG and related codes. They fail the start, so
    * partly loaded data is never served.
    */
-  async load(engine: Engine, {isMember, hasLeft, clusterId, level}: JournalPast): Promise<void> {
+  async load(engine: Engine, {isMember, hasLeft, clusterId}: JournalPast): Promise<void> {
     if (!(await this.#isThere())) return
     // After the node has left, its journal is out of date. Keep it only if the cluster had too few copies then.
     if (hasLeft && (await readStaleNote(this.dir))) return this.#putAside('stale', OF_THE_PAST)
     if (hasLeft) return rm(this.dir, {recursive: true, force: true})
     if (!isMember) return this.#putAside('old', OF_ANOTHER)
-    engine.keyspace.receipts.mayLose = level >= LEVEL_RECEIPT_LOSSES
+    engine.keyspace.receipts.mayLose = true
     try {
       const known = clusterId || (await clusterOfLog(this.dir))
       if (known !== null) await this.#read(engine, known)
@@ -295,7 +293,7 @@ export class JournalFolder implements JournalSink {
       identity: {clusterId, nodeId: this.#nodeId},
       ...OWN_LOG,
       isUpkeepHeld: this.#host === null,
-      level: () => this.#host?.level() ?? 0,
+      format: () => this.#host?.format(),
       get keepBytes() {
         return host()?.keepBytes() ?? Infinity
       },

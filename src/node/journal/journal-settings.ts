@@ -27,8 +27,8 @@ export interface JournalHost {
   /** Returns the cluster's id (40 hex digits), or '' while it is not known. */
   clusterId(): string
   mode(): FsyncMode
-  /** Returns the feature level of the records that are being appended. */
-  level(): number
+  /** Returns the format that new entries need, or undefined while the journal must keep the one that it has. */
+  format(): number | undefined
   /** Called when entries that `writeNow` has left are in the file. */
   wrote(): void
   /** Called when all entries up to number `mark` are durable. */

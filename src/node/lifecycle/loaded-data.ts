@@ -4,7 +4,6 @@
  */
 import type {Spread} from '../../base/spread.ts'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
-import {FEATURE_LEVEL, LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {Founding} from '../../core/cluster/map/bootstrap.ts'
 import type {RecordedCatalog, StoredUser} from '../../record/catalog.ts'
@@ -26,11 +25,6 @@ export interface Brought {
    */
   readonly isNamed: boolean
   /**
-   * The feature level of a cluster that is created from this data. It is not raised automatically. If undefined, the
-   * cluster starts at the newest level.
-   */
-  readonly level: number | undefined
-  /**
    * Scripts, functions and settings for a cluster that is created from this data. An existing cluster keeps its own.
    */
   readonly catalog?: RecordedCatalog | undefined
@@ -51,7 +45,6 @@ function broughtBySavefile({summary, epochs}: LoadResult, isAlone: boolean, plac
     has,
     mayRestore: (bucket, map) => has(bucket) && (isAlone || epochs === null || isLast(bucket, map)),
     isNamed: false,
-    level: Math.min(summary.level ?? LEVEL_FIRST, FEATURE_LEVEL),
     catalog: summary.catalog,
     placed,
   }
@@ -61,7 +54,7 @@ function broughtBySavefile({summary, epochs}: LoadResult, isAlone: boolean, plac
 function broughtByLoad({unknown, catalog}: ContentLoaded, placed: Brought['placed']): Brought {
   const isUnknown = new Set(unknown)
   const has = (bucket: number): boolean => !isUnknown.has(bucket)
-  return {has, mayRestore: has, isNamed: true, level: undefined, catalog, placed}
+  return {has, mayRestore: has, isNamed: true, catalog, placed}
 }
 
 /** Returns null if the node loaded no data. `others` are the last known addresses of the cluster's other nodes. */
@@ -76,9 +69,8 @@ export function broughtBy(
 }
 
 /**
- * Returns a new cluster's initial buckets, catalog, settings and feature level. `users` are the ones that this node
- * stored or has in its users file. They take precedence over loaded users, which may be older. A cluster with users
- * needs the newest feature level.
+ * Returns a new cluster's initial buckets, catalog and settings. `users` are the ones that this node stored or has in its
+ * users file. They take precedence over loaded users, which may be older.
  */
 export function foundingWith(
   brought: Brought | null,
@@ -97,8 +89,7 @@ export function foundingWith(
   for (const setting of own.settings ?? []) settings.set(setting.name, setting)
   const common = {buckets, fsync: own.fsync ?? config?.fsync, settings: [...settings.values()]}
   if (users.length > 0) return {...common, catalog: {...catalog, users}}
-  if (own.spread) return {...common, catalog}
-  return {...common, level: brought?.level, catalog: brought?.catalog && catalog}
+  return own.spread || brought?.catalog ? {...common, catalog} : common
 }
 
 /** Returns the buckets that the loaded data covers, in ascending order, or null if it covers all. */

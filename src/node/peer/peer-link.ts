@@ -68,7 +68,7 @@ export interface LinkHost {
   readonly secret: string | null
   readonly stats: PeerStats
   hello(): Hello
-  /** The feature level that the cluster has agreed on, as far as it is known. */
+  /** The feature level that a peer must support. */
   level(): number
   past(): Past
   /** Called on the deciding node once the peer is authenticated. Returns false to close the link as a duplicate. */

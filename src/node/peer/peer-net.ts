@@ -22,7 +22,6 @@ import {assert} from '../../base/assert.ts'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ONLY_TLS} from '../../base/tls-words.ts'
 import {tlsProblem} from '../../client/connection/tls.ts'
-import {LEVEL_SHORT_LEASE} from '../../core/cluster/map/lease-terms.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
 import {BUSY_NOTICE} from '../../core/cluster/peer/stalls.ts'
 import {listenOn} from '../listen.ts'
@@ -58,7 +57,7 @@ export interface PeerNetOptions {
   readonly port?: number
   /** Returns the cluster's id, or '' while the node is still joining. Called for each hello. */
   clusterId(): string
-  /** Returns the cluster's feature level. Peers that do not support it are refused. Called for each hello. */
+  /** Returns the feature level that a peer must support. Called for each hello. */
   level(): number
   /** Returns the record of members that were given up in recoveries of the cluster. If absent, there were none. */
   past?(): Past
@@ -356,7 +355,7 @@ export class PeerNet {
     this.#open.delete(nodeId)
     this.#options.log.info({peer: nodeId}, 'peer disconnected')
     const [dialer, openMs] = [this.#dialers.get(nodeId), performance.now() - link.openedAt]
-    if (link.wasReset && this.#options.level() >= LEVEL_SHORT_LEASE) dialer?.probe(incarnation, openMs)
+    if (link.wasReset) dialer?.probe(incarnation, openMs)
     else dialer?.retry(openMs)
     this.#events.disconnected(nodeId)
   }

@@ -12,7 +12,7 @@
  * writes no file. Only a final file is loaded automatically, because one from SAVE would undo the changes made since.
  */
 import {setImmediate as nextTurn, setTimeout as sleep} from 'node:timers/promises'
-import {LEVEL_FIRST} from '../../base/feature-level.ts'
+import {FEATURE_LEVEL} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {RecordCursor, RecordWriter} from '../../record/codec.ts'
@@ -131,7 +131,7 @@ export class Saver {
   }
 
   #metaOf(kind: SavefileKind, isOfStop: boolean): SavefileMeta {
-    const {clusterId, level} = this.#engine.cluster?.map ?? {clusterId: '', level: LEVEL_FIRST}
+    const {clusterId, level} = this.#engine.cluster?.map ?? {clusterId: '', level: FEATURE_LEVEL}
     const nodeId = this.#engine.nodeId as NodeId
     const meta = {kind, nodeId, createdUnixMs: Date.now(), listsBuckets: true, isOfStop, level}
     const catalog = this.#engine.cluster?.map.catalog.content

@@ -1,6 +1,7 @@
 /** Cluster maps for tests, and masters that carry out what the map asks of them. */
 import {ClusterMap, NO_NODE} from '../../../src/core/cluster/map/cluster-map.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
+import {makeIncarnation} from '../../../src/base/feature-level.ts'
 import {formatBuckets} from '../../../src/base/bucket-ranges.ts'
 import type {ApplyResult} from '../../../src/core/cluster/map/cluster-map.ts'
 import type {AssignedBuckets, MapEntry} from '../../../src/core/cluster/map/entry.ts'
@@ -16,7 +17,7 @@ export function nodeId(n: number): string {
 }
 
 export function incarnation(start: number): string {
-  return start.toString(16).padStart(8, '0')
+  return makeIncarnation(start.toString(16).padStart(16, '0'))
 }
 
 /** `start`: which start of its process it is. */

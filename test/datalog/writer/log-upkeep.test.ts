@@ -11,6 +11,7 @@ import {Prng} from '../../../src/base/prng.ts'
 import {KvError} from '../../../src/errors.ts'
 import {listLog} from '../../../src/datalog/reader/log-list.ts'
 import {verifyLog} from '../../../src/datalog/reader/log-verify.ts'
+import {SEGMENT_FORMAT_MAX} from '../../../src/datalog/segment/segment-format.ts'
 import {
   encodeLogLines,
   SNAPSHOT_FIRST,
@@ -275,13 +276,12 @@ async function renewingLog(options: Partial<LogWriterOptions>) {
 }
 
 test.for([
-  ['a data log', 8, false],
-  ['a journal', 8, true],
-  ['a data log at feature level 7', 7, false],
+  ['a data log', false],
+  ['a journal', true],
 ] as const)(
   '%s stays small when one bucket is copied again and again, and another rests',
-  async ([, level, keepsNoHistory]) => {
-    const log = await renewingLog({level: () => level, keepsNoHistory})
+  async ([, keepsNoHistory]) => {
+    const log = await renewingLog({format: () => SEGMENT_FORMAT_MAX, keepsNoHistory})
     for (const bucket of [1, 2]) await log.snapshot(bucket, SNAPSHOT_FIRST)
     for (let i = 0; i < 20; i++) {
       await log.snapshot(2, SNAPSHOT_GAP)
@@ -298,7 +298,7 @@ test.for([
 ] as const)(
   '%s renews no snapshot twice while one bucket is late, and shrinks afterwards',
   async ([, keepsNoHistory]) => {
-    const log = await renewingLog({level: () => 8, keepsNoHistory})
+    const log = await renewingLog({format: () => SEGMENT_FORMAT_MAX, keepsNoHistory})
     const buckets = [1, 2, 3, 4]
     for (const bucket of buckets) await log.snapshot(bucket, SNAPSHOT_FIRST)
     const before = log.renewals()

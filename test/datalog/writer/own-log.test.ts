@@ -147,12 +147,12 @@ test('the files stay as they are while the node reads them', async () => {
 
 test('each newer format begins with a segment of its own, and stays', async () => {
   const disk = new MemoryDisk()
-  let level = 6
-  const writer = await openWriter(disk.fs, {level: () => level})
+  let format = 1
+  const writer = await openWriter(disk.fs, {format: () => format})
   note(writer, 'before')
-  level = 7
+  format = 3
   note(writer, 'between')
-  level = 8
+  format = 4
   note(writer, 'after')
   await writer.close()
   const next = await openWriter(disk.fs, {segmentBytes: 1})

@@ -1,7 +1,9 @@
 /** A node that is not admitted dials each peer where that peer says it is, whatever other nodes' maps say. */
 import {createServer, type AddressInfo} from 'node:net'
 import {expect, onTestFinished, test, vi} from 'vitest'
+import {FEATURE_LEVEL} from '../../../src/base/feature-level.ts'
 import {ClusterSearch, type Seeker} from '../../../src/node/cluster/cluster-search.ts'
+import {OfflineUpgrade} from '../../../src/node/cluster/offline-upgrade.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import type {Address} from '../../../src/base/address.ts'
 import type {PeerAddress} from '../../../src/node/peer/peer-net.ts'
@@ -13,7 +15,7 @@ const member = (id: string, peerPort: number): object => ({id, host: HOST, port:
 
 /** Starts a server that answers CLUSTER PEERS with these fields, and anything else with OK. */
 async function startAnswering(fields: object): Promise<Address> {
-  const text = JSON.stringify({clusterId: CLUSTER_ID, ...fields})
+  const text = JSON.stringify({clusterId: CLUSTER_ID, level: FEATURE_LEVEL, ...fields})
   const server = createServer((socket) => {
     socket.on('error', () => undefined)
     socket.on('data', (bytes) => socket.write(bytes.includes('PEERS') ? `$${text.length}\r\n${text}\r\n` : '+OK\r\n'))
@@ -43,6 +45,7 @@ test('an admitted peer is dialled at its new port, although the first node to an
   let dialled: readonly PeerAddress[] = []
   const search = new ClusterSearch({
     log: SILENT_LOG,
+    upgrade: new OfflineUpgrade({cluster: () => null, stored: () => seeker.stored, access: () => access}),
     seeker: () => seeker,
     dial: (peers) => void (dialled = peers),
     startOver: () => Promise.reject(new Error('the node must stay in its cluster')),

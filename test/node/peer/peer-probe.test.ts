@@ -2,7 +2,7 @@
 import {once} from 'node:events'
 import {Socket, connect, createServer, type AddressInfo, type Server} from 'node:net'
 import {expect, onTestFinished, test, vi} from 'vitest'
-import {LEVEL_SHORT_LEASE} from '../../../src/core/cluster/map/lease-terms.ts'
+import {LEVEL_OLDEST} from '../../../src/base/feature-level.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {PEER_BACKOFF_MS_MAX} from '../../../src/node/peer/limits.ts'
 import {PeerNet} from '../../../src/node/peer/peer-net.ts'
@@ -10,10 +10,10 @@ import {waitFor} from '../../support/wait.ts'
 
 const HOST = '127.0.0.1'
 
-function makeNet(letter: string, level: number, told: string[] = []): PeerNet {
-  const self = {nodeId: letter.repeat(40), incarnation: `${letter.repeat(16)}0008`, host: HOST, port: 0}
+function makeNet(letter: string, told: string[] = []): PeerNet {
+  const self = {nodeId: letter.repeat(40), incarnation: `${letter.repeat(16)}0009`, host: HOST, port: 0}
   const net = new PeerNet(
-    {...self, clusterId: () => 'c', level: () => level, secret: null, log: SILENT_LOG},
+    {...self, clusterId: () => 'c', level: () => LEVEL_OLDEST, secret: null, log: SILENT_LOG},
     {
       packet: () => undefined,
       connected: () => void told.push('connected'),
@@ -27,9 +27,9 @@ function makeNet(letter: string, level: number, told: string[] = []): PeerNet {
 }
 
 /** Node `a` has long been connected with `b` through a relay, which stands for the port of `b`. */
-async function connectPair(level: number): Promise<{told: string[]; b: PeerNet; relay: Server; reset(): void}> {
+async function connectPair(): Promise<{told: string[]; b: PeerNet; relay: Server; reset(): void}> {
   const told: string[] = []
-  const [a, b] = [makeNet('a', level, told), makeNet('b', level)]
+  const [a, b] = [makeNet('a', told), makeNet('b')]
   const target = await b.listen()
   const sockets: Socket[] = []
   const relay = createServer((near) => {
@@ -63,14 +63,14 @@ async function refuseOneCall(relay: Server, disconnect: () => unknown): Promise<
 }
 
 test('a reset and a refused call are told once, with the incarnation that was lost', async () => {
-  const pair = await connectPair(LEVEL_SHORT_LEASE)
+  const pair = await connectPair()
   await refuseOneCall(pair.relay, pair.reset)
   await waitFor('they are connected again', () => pair.told.at(-1) === 'connected')
-  expect(pair.told).toEqual(['connected', 'disconnected', `closed b ${'b'.repeat(16)}0008`, 'connected'])
+  expect(pair.told).toEqual(['connected', 'disconnected', `closed b ${'b'.repeat(16)}0009`, 'connected'])
 })
 
 test('so is a call that a proxy accepts and resets', async () => {
-  const {told, relay, reset} = await connectPair(LEVEL_SHORT_LEASE)
+  const {told, relay, reset} = await connectPair()
   relay.removeAllListeners('connection').on('connection', (socket) => socket.resetAndDestroy())
   reset()
   await waitFor('the port counts as closed', () => told.length >= 3)
@@ -78,21 +78,14 @@ test('so is a call that a proxy accepts and resets', async () => {
 })
 
 test('a reset alone is not', async () => {
-  const {told, reset} = await connectPair(LEVEL_SHORT_LEASE)
+  const {told, reset} = await connectPair()
   reset()
   await waitFor('they are connected again', () => told.length >= 3)
   expect(told).toEqual(['connected', 'disconnected', 'connected'])
 })
 
 test('nor is a refused call after a goodbye', async () => {
-  const {told, b, relay} = await connectPair(LEVEL_SHORT_LEASE)
+  const {told, b, relay} = await connectPair()
   await refuseOneCall(relay, () => b.close())
   expect(told).toEqual(['connected', 'disconnected'])
-})
-
-test('nor anything below the feature level', async () => {
-  const {told, relay, reset} = await connectPair(LEVEL_SHORT_LEASE - 1)
-  await refuseOneCall(relay, reset)
-  await waitFor('they are connected again', () => told.length >= 3)
-  expect(told).toEqual(['connected', 'disconnected', 'connected'])
 })

@@ -115,10 +115,9 @@ export type CatalogEntry =
 export interface CatalogSnapshot extends CatalogContent {
   readonly pins?: readonly (readonly [bucket: number, node: string])[]
   readonly databaseEvents?: number
-  /** `settings` and `migration` exist from feature level 7 on. */
   readonly settings?: readonly StoredSetting[]
   readonly migration?: Migration
-  /** The restore in progress. The field exists from feature level 8 on. */
+  /** The restore in progress. */
   readonly restore?: Restore
   readonly flushes: number
   readonly version: number

@@ -14,13 +14,14 @@ import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {readSnapshot, writeSnapshot} from './snapshot.ts'
 import {leaseProblem} from './lease-terms.ts'
 import {GIVEN_UP} from './lineage.ts'
+import {lateMember, levelOfType} from './replay-rules.ts'
 import {giveUp} from './forced-recovery.ts'
 import {recover, takeBack} from './returning-members.ts'
 import {deposer, keepSyncing, removeCopies} from './member-loss.ts'
 import {applyStop, endWaits, noteDown} from './stops.ts'
 import {withWeights} from './weights.ts'
 import {Catalog, type CatalogEntry} from './catalog.ts'
-import {isCatalogEntry, levelNeeded, type EpochBuckets, type MapEntry} from './entry.ts'
+import {isCatalogEntry, type EpochBuckets, type MapEntry} from './entry.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isInClusterStop, newcomer} from './member.ts'
 import {MapState} from './map-state.ts'
@@ -59,7 +60,7 @@ export class ClusterMap extends MapState {
     this.changed = []
     if ((entry.type === 'genesis') !== (this.revision === 0))
       return this.#refuse('the cluster exists already, or not yet')
-    const needed = levelNeeded(entry.type)
+    const needed = levelOfType(entry.type)
     if (needed > this.level) return this.#refuse(`${entry.type}: this needs feature level ${needed}`)
     if (isCatalogEntry(entry) || entry.type === 'events') {
       if (entry.type !== 'events') this.catalog.apply(entry)
@@ -127,7 +128,7 @@ export class ClusterMap extends MapState {
         this.replicas = entry.count
         return null
       case 'level':
-        return this.#raiseLevel(entry.level)
+        return this.#raiseLevel(entry)
       case 'password':
         if (this.wantsPassword === entry.isWanted) return 'it is so already'
         this.wantsPassword = entry.isWanted
@@ -163,12 +164,11 @@ export class ClusterMap extends MapState {
     return null
   }
 
-  #raiseLevel(level: number): string | null {
-    if (level <= this.level) return 'it is so already'
-    // Members that are down count too, because they may return with their old version.
-    const late = this.members.find((member) => member !== null && levelOf(member.incarnation) < level)
+  #raiseLevel(entry: Entry<'level'>): string | null {
+    if (entry.level <= this.level) return 'it is so already'
+    const late = lateMember(this, entry)
     if (late) return `node ${late.id} reaches only feature level ${levelOf(late.incarnation)}`
-    this.level = level
+    this.level = entry.level
     return null
   }
 

@@ -3,13 +3,14 @@
  * (cluster-map.ts). They come from disk and from peers, so every field is validated.
  *
  * All nodes must accept the same entries, including nodes of older versions. So the check of a type that they know may
- * never become stricter, and what they do not know is listed in `SINCE`.
+ * never become stricter, and what they do not know is listed in replay-rules.ts.
  */
-import {LEVEL_10, LEVEL_FIRST, LEVEL_MAX, LEVEL_SEARCH} from '../../../base/feature-level.ts'
+import {LEVEL_FIRST, LEVEL_MAX} from '../../../base/feature-level.ts'
 import {isTagUsers} from '../../../base/keys/key-owner.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
 import {MEMBERS_MAX, REPLICAS_MAX, DATABASES_MAX} from '../../../constants.ts'
-import {LEVEL_SHORT_LEASE, isLeaseMs, type LeaseTerms} from './lease-terms.ts'
+import {isLeaseMs, type LeaseTerms} from './lease-terms.ts'
+import {levelOfType} from './replay-rules.ts'
 import {isWeightList, type Weight} from './weights.ts'
 import {
   isCatalogContent,
@@ -21,11 +22,11 @@ import {
   type CatalogContent,
 } from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
-import {LEVEL_SPREAD, isSpread} from '../../../base/spread.ts'
+import {isSpread} from '../../../base/spread.ts'
 import {isRestoredCatalog, isSettingList, type CatalogEntry, type StoredSetting} from './catalog.ts'
 import {isEventList, type ReportsEntry} from './history.ts'
 import {isMigration} from '../../../protocol/migration.ts'
-import {LEVEL_RESTORE, isRestore} from '../../../protocol/restore.ts'
+import {isRestore} from '../../../protocol/restore.ts'
 import type {MemberInfo} from './member.ts'
 import {isIndexList} from '../../../base/search/stored-index.ts'
 
@@ -79,7 +80,7 @@ export type MapEntry =
       readonly revision: number
       readonly nodes: readonly {readonly node: string; readonly incarnation: string}[]
       readonly masters: readonly {readonly node: string; readonly buckets: string}[]
-      /** The copies that are behind their new master, and so leave the in-sync set. Used from LEVEL_BEHIND on. */
+      /** The copies that are behind their new master, and so leave the in-sync set. */
       readonly behind?: readonly {readonly node: string; readonly buckets: string}[]
     }
   /**
@@ -140,8 +141,11 @@ export type MapEntry =
   | {readonly type: 'replicas'; readonly count: number}
   | {readonly type: 'rebalance'}
   | {readonly type: 'balanced'; readonly revision: number}
-  /** Raises the feature level. All members support it, so its features may be used from now on. */
-  | {readonly type: 'level'; readonly level: number}
+  /**
+   * Raises the feature level. All members support it, so its features may be used from now on. `isOffline` marks the
+   * entry of an offline upgrade (node/cluster/offline-upgrade.ts).
+   */
+  | {readonly type: 'level'; readonly level: number; readonly isOffline?: true}
   /** Whether clients need a password; see password.ts. */
   | {readonly type: 'password'; readonly isWanted: boolean}
   /** A master reports which of its buckets are heavy, or no longer heavy (weights.ts). */
@@ -318,51 +322,9 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   },
 }
 
-/**
- * The feature level that introduced each entry type. Older nodes skip entries of such a type. Types of the first level
- * are not listed.
- */
-const SINCE: Partial<Record<MapEntry['type'], number>> = {
-  level: 2,
-  password: 2,
-  returned: 3,
-  recovered: 3,
-  'given-up': 3,
-  fsync: 3,
-  disk: 3,
-  weights: 5,
-  scripts: 5,
-  'scripts-flushed': 5,
-  libraries: 5,
-  'database-events': 5,
-  pin: 5,
-  unpin: 5,
-  'swap-databases': 5,
-  users: 6,
-  events: 7,
-  settings: 7,
-  migration: 7,
-  stopping: 8,
-  away: 8,
-  'away-ended': 8,
-  'cluster-stop': 8,
-  drained: 8,
-  damaged: 8,
-  lease: LEVEL_SHORT_LEASE,
-  restoration: LEVEL_RESTORE,
-  spread: LEVEL_SPREAD,
-  indexes: LEVEL_SEARCH,
-  'tag-users': LEVEL_10,
-}
-
-/** From this feature level on, a `recovered` entry lists the copies that are behind their new master. */
-export const LEVEL_BEHIND = 4
-
 /** The feature level that a cluster needs before it accepts entries of this type. */
 export function levelNeeded(type: MapEntry['type']): number {
-  // A `level` entry must be allowed at the first level, or no cluster could leave it. The map refuses the entry while
-  // any member is too old.
-  return type === 'level' ? LEVEL_FIRST : (SINCE[type] ?? LEVEL_FIRST)
+  return levelOfType(type)
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
@@ -383,7 +345,7 @@ export function parseEntry(text: string, level = LEVEL_MAX): MapEntry | null {
   const entry = value as Fields
   const {type} = entry
   if (typeof type !== 'string' || !Object.hasOwn(SHAPES, type)) return null
-  if ((SINCE[type as MapEntry['type']] ?? LEVEL_FIRST) > level) return null
+  if (levelOfType(type) > level) return null
   const shape = SHAPES[type as MapEntry['type']]
   const isWhole = Object.entries(shape).every(([name, isValid]) => isValid(entry[name]))
   return isWhole ? (value as MapEntry) : null

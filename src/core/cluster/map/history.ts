@@ -111,7 +111,7 @@ export class History {
     this.#receipts = [...others, {node, incarnation, number: first + reports.length - 1}]
   }
 
-  /** Returns undefined if the history is empty, which it always is below its feature level. */
+  /** Returns undefined if the history is empty. */
   toSnapshot(): HistorySnapshot | undefined {
     return this.#events.length === 0 ? undefined : {events: this.#events, receipts: this.#receipts}
   }

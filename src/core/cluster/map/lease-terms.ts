@@ -20,9 +20,6 @@ export interface LeaseTerms {
   readonly waitMs: number
 }
 
-/** Every cluster begins with these terms, and keeps them below LEVEL_SHORT_LEASE. */
-export const LONG_LEASE: LeaseTerms = {grantMs: LEASE_MS_MAX, waitMs: LEASE_MS_MAX}
-
 export function isLeaseMs(value: unknown): boolean {
   return Number.isInteger(value) && Number(value) >= LEASE_MS_MIN && Number(value) <= LEASE_MS_MAX
 }

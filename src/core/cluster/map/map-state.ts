@@ -10,14 +10,13 @@
  *
  * An index is a member's small number, kept as long as it is a member.
  */
-import {LEVEL_FIRST, LEVEL_LAST_DISK} from '../../../base/feature-level.ts'
+import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {Catalog} from './catalog.ts'
 import {History} from './history.ts'
-import {levelNeeded} from './entry.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
-import {LONG_LEASE} from './lease-terms.ts'
 import {NO_PAST} from './lineage.ts'
+import {LEVEL_LAST_DISK, LONG_LEASE, syncModeAt} from './replay-rules.ts'
 import {NO_WEIGHTS} from './weights.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {Member} from './member.ts'
@@ -119,9 +118,9 @@ export class MapState {
     }, NO_NODE)
   }
 
-  /** The fsync mode in effect. It is `no` while the feature level allows nodes that cannot write logs. */
+  /** The fsync mode in effect. */
   get syncMode(): FsyncMode {
-    return this.level < levelNeeded('fsync') ? 'no' : this.fsync
+    return syncModeAt(this.level, this.fsync)
   }
 
   /** The number of copies that each bucket should have: the master and its replicas, limited by the usable members. */

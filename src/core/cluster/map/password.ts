@@ -8,7 +8,6 @@
  * Existing members stay, so that operators can add or remove the password one node at a time.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
-import {levelNeeded} from './entry.ts'
 import type {ClusterMap} from './cluster-map.ts'
 import type {MapEntry} from './entry.ts'
 
@@ -25,12 +24,9 @@ export class PasswordWish {
     this.#isWanted = isWanted
   }
 
-  /**
-   * Repeats the proposal until the map shows it, because proposals may be lost and older feature levels cannot store
-   * it.
-   */
+  /** Repeats the proposal until the map shows it, because proposals may be lost. */
   tick(map: ClusterMap, now: number, propose: (entry: MapEntry) => void): void {
-    if (this.#isWanted === null || map.level < levelNeeded('password')) return
+    if (this.#isWanted === null) return
     if (map.wantsPassword === this.#isWanted) this.#isWanted = null
     else if (now - this.#proposedAt >= PROPOSAL_RETRY_MS) {
       this.#proposedAt = now

@@ -7,7 +7,8 @@ import {BUCKET_COUNT, EPOCH_MAX, MEMBERS_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {parseEntry} from './entry.ts'
 import {type FsyncMode} from '../../../base/fsync-mode.ts'
-import {LONG_LEASE, isLeaseTerms, type LeaseTerms} from './lease-terms.ts'
+import {isLeaseTerms, type LeaseTerms} from './lease-terms.ts'
+import {LONG_LEASE} from './replay-rules.ts'
 import {checkMap} from './member-loss.ts'
 import {isWeightList, NO_WEIGHTS, withWeights, type Weight, type Weights} from './weights.ts'
 import {Catalog, isCatalogSnapshot, type CatalogSnapshot} from './catalog.ts'
@@ -24,7 +25,7 @@ type StoredMember = Omit<Member, 'index'> & {readonly slot: number}
 interface Snapshot {
   readonly clusterId: string
   readonly replicas: number
-  /** Omitted at the first feature level, whose nodes do not expect the field. */
+  /** Omitted at the first feature level. */
   readonly level?: number
   /** Omitted if false. */
   readonly wantsPassword?: boolean
@@ -39,7 +40,7 @@ interface Snapshot {
   readonly weights?: readonly Weight[]
   /** Omitted if the catalog was never used. */
   readonly catalog?: CatalogSnapshot | undefined
-  /** Omitted if the history is empty, as it is below its feature level. */
+  /** Omitted if the history is empty. */
   readonly history?: HistorySnapshot | undefined
   readonly revision: number
   readonly isBalancing: boolean

@@ -1,7 +1,7 @@
 /**
  * The metadata of a Raft entry: when it was proposed, by whom, and why. The map cannot read a clock, so the leader
- * writes the time into each entry, and every node derives the same events from it. Entries have a stamp from
- * LEVEL_EVENTS on.
+ * writes the time into each entry, and every node derives the same events from it. Entries that were
+ * stored below feature level 7 have no stamp.
  */
 import {FAILURE_TIMEOUT_MS} from '../../../constants.ts'
 import {levelNeeded, type MapEntry} from './entry.ts'

@@ -12,11 +12,13 @@
  * wait for that member's lease.
  *
  * A member whose watchdog reports that it is busy is declared down later (stalls.ts). It gets no lease for that.
+ *
+ * A cluster below LEVEL_OLDEST must serve nothing. Its leader raises the level before it admits a node or grants a lease
+ * (node/cluster/offline-upgrade.ts).
  */
-import {levelOf, tooOld} from '../../../base/feature-level.ts'
+import {FEATURE_LEVEL, LEVEL_OLDEST, levelOf, tooOld} from '../../../base/feature-level.ts'
 import {CLOCK_DRIFT, FAILURE_TIMEOUT_MS, HEARTBEAT_MS} from '../../../constants.ts'
 import {AbsenceTimer} from '../planner/absences.ts'
-import {LEVEL_SHORT_LEASE} from '../map/lease-terms.ts'
 import {GIVEN_UP} from '../map/lineage.ts'
 import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
@@ -101,7 +103,19 @@ export class Leader {
 
   get #hasCaughtUp(): boolean {
     const {raft} = this.#c
-    return raft.role === 'leader' && raft.hasCommittedInTerm
+    return raft.role === 'leader' && raft.hasCommittedInTerm && !this.#needsUpgrade
+  }
+
+  get #needsUpgrade(): boolean {
+    const {level, revision} = this.#c.map()
+    return revision > 0 && level < LEVEL_OLDEST
+  }
+
+  /** Proposes only when every Raft entry is applied: a pending one could raise the level. */
+  #upgrade(): void {
+    const {raft} = this.#c
+    if (raft.hasCommittedInTerm && raft.lastIndex <= this.#c.appliedIndex())
+      this.#c.propose({type: 'level', level: FEATURE_LEVEL, isOffline: true})
   }
 
   /**
@@ -197,7 +211,7 @@ export class Leader {
     const {selfId, incarnation, stalls} = this.#c
     // A short lease ends before a member that died with the asker's old process looks silent. So require a sign of life
     // from after that process ended.
-    const isRecent = !asker.isDown && asker.id !== selfId && this.#c.map().level >= LEVEL_SHORT_LEASE
+    const isRecent = !asker.isDown && asker.id !== selfId
     const since = Math.max(now - SUSPECT_MS, isRecent ? this.#endedBy(asker) : Number.NEGATIVE_INFINITY)
     const isClear = ({id, isDown, incarnation: its}: Member): boolean => {
       if (id === asker.id || isDown) return true
@@ -209,6 +223,7 @@ export class Leader {
   }
 
   tick(now: number): void {
+    if (this.#needsUpgrade) return this.#upgrade()
     if (!this.#hasCaughtUp || this.#isClusterStopping(now)) return
     for (const member of this.#c.map().members) if (member) this.#watch(member, now)
     this.#declareDown(now)

@@ -11,7 +11,7 @@
  * moment. So every lease of an earlier leader ends within `waitMs` of this leader's election.
  */
 import {LEASE_MARGIN_MS, LEASE_MS_MAX} from '../../../constants.ts'
-import {LEVEL_SHORT_LEASE, type LeaseTerms} from '../map/lease-terms.ts'
+import type {LeaseTerms} from '../map/lease-terms.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Raft} from '../consensus/raft.ts'
 
@@ -93,10 +93,9 @@ export class Leases {
    * Returns the next step toward leases of the wanted length, or null if none is due. Every entry of the Raft log must
    * be applied, because a pending one could change the terms first.
    */
-  nextTerms({lease, level}: ClusterMap, settingMs: number, now: number): LeaseTerms | null {
+  nextTerms({lease}: ClusterMap, settingMs: number, now: number): LeaseTerms | null {
     if (this.#longestTripMs > settingMs / 3) this.#slowAt = now
     this.#longestTripMs = 0
-    if (level < LEVEL_SHORT_LEASE) return null
     const wantedMs = now - this.#slowAt < SLOW_TRIP_KEPT_MS ? LEASE_MS_MAX : settingMs
     if (this.#seen?.terms !== lease) this.#seen = {terms: lease, at: now}
     const {grantMs, waitMs} = lease

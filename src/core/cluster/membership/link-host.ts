@@ -3,7 +3,6 @@ import {levelOf} from '../../../base/feature-level.ts'
 import {decodeMessage} from '../consensus/message-codec.ts'
 import {Link} from '../peer/link.ts'
 import {
-  LEVEL_PARTS,
   MESSAGE_APPLIED,
   MESSAGE_AWAITED,
   MESSAGE_CALL,
@@ -96,7 +95,7 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
     mark: () => (cluster.logsLate ? 0 : (cluster.recorder?.mark ?? cluster.journal?.ackMark ?? 0)),
     writeMark: () => cluster.journal?.writeMark ?? 0,
     written: () => cluster.journal!.written,
-    takesParts: () => cluster.map.level >= LEVEL_PARTS,
+    takesParts: () => true,
     broken: () => {
       host.event('link-broken', {peer: id})
       const index = cluster.map.member(id)?.index

@@ -16,7 +16,7 @@
  * of them stop in place.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
-import {levelNeeded, type MapEntry} from '../map/entry.ts'
+import type {MapEntry} from '../map/entry.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {isInClusterStop, type Member, type MemberInfo} from '../map/member.ts'
 import {clusterStopProblem, hasMajorityWithout, remainingWithout, restartProblem, shortWithout} from '../map/stops.ts'
@@ -101,7 +101,6 @@ export class StopDuty {
   obstacle(mode: StopWish['mode']): string | null {
     const {map, self, disk, isAdmitted} = this.#c
     if (!isAdmitted) return 'the node is not a member of a cluster'
-    if (map.level < levelNeeded('stopping')) return `the cluster is at feature level ${map.level}, and this needs 8`
     if (mode !== 'restart') return clusterStopProblem(map)
     if (!self.hasDataDir) return 'the node has no data dir'
     if (map.syncMode === 'no') return 'the cluster keeps no logs (fsync no)'

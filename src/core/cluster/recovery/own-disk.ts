@@ -13,7 +13,6 @@
  */
 import {DISK_RETRY_MS, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {Journal} from '../replication/journal.ts'
-import {levelNeeded} from '../map/entry.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {isSound} from '../map/map-state.ts'
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
@@ -217,7 +216,7 @@ export class OwnDisk {
     if (isMute) this.#muteAt = now
     const mayStay = now - this.#muteAt < JOURNAL_WAIT_MS && this.journal.mode === 'everysec'
     const isBad = isFailing && this.journal.isOn && !mayStay
-    if (isBad === wasBad || map.level < levelNeeded('disk') || now - this.#proposedAt < PROPOSAL_RETRY_MS) return
+    if (isBad === wasBad || now - this.#proposedAt < PROPOSAL_RETRY_MS) return
     if (isBad && !map.members.some((other) => other !== null && other.id !== node && !other.isVoterOnly)) return
     this.#proposedAt = now
     propose({type: 'disk', node, incarnation, isBad})

@@ -11,7 +11,6 @@
  * promoted next.
  */
 import {BUCKET_COUNT, RETURN_EVERYSEC_MS} from '../../../constants.ts'
-import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import {sameAddress, type Member, type MemberInfo} from '../map/member.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
@@ -45,7 +44,7 @@ export interface Kept {
 export function entryOf(map: ClusterMap, member: MemberInfo, kept: Kept | null): MapEntry {
   const previous = map.member(member.id)?.incarnation
   const isOurs = previous !== undefined && kept !== null && kept.lives.includes(previous)
-  const mayReturn = map.level >= levelNeeded('returned') && map.syncMode !== 'no' && !member.isVoterOnly
+  const mayReturn = map.syncMode !== 'no' && !member.isVoterOnly
   return isOurs && mayReturn ? {type: 'returned', member, previous, whole: kept.whole} : {type: 'joined', member}
 }
 
@@ -104,7 +103,7 @@ export class Recovery {
     const nodes = back.map(({id: node, incarnation}) => ({node, incarnation}))
     const linesOf = (buckets: ReadonlyMap<number, readonly number[]>): {node: string; buckets: string}[] =>
       back.map(({id: node, index}) => ({node, buckets: formatBuckets(buckets.get(index)!)}))
-    const less = map.level >= LEVEL_BEHIND && map.syncMode !== 'always' ? {behind: linesOf(behind)} : {}
+    const less = map.syncMode !== 'always' ? {behind: linesOf(behind)} : {}
     return {type: 'recovered', revision: map.revision, nodes, masters: linesOf(promoted), ...less}
   }
 

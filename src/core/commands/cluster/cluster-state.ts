@@ -40,8 +40,9 @@ export function peers(c: Context): void {
   if (cluster) cluster.expectsJoin = true
   const members = bootstrap ? [] : viewOf(c.engine).members
   const waitsAt = cluster?.isAdmitted === false ? cluster.self : undefined
+  const {level} = viewOf(c.engine).map
   c.out.bulkString(
-    JSON.stringify({...head(c.engine), members: members.map(memberJson), waitsAt, waiter: bootstrap?.waiter}),
+    JSON.stringify({...head(c.engine), level, members: members.map(memberJson), waitsAt, waiter: bootstrap?.waiter}),
   )
 }
 

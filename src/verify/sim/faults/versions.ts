@@ -1,9 +1,9 @@
 /**
- * Assigns a version of kv to each process. In a mixed cluster some know only the first feature level. Every start draws
- * a version, as in a rolling upgrade with rollbacks, while an operator keeps asking for the next level. Once the
+ * Assigns a version of kv to each process. In a mixed cluster some support only the previous feature level. Every start
+ * draws a version, as in a rolling upgrade with rollbacks, while an operator keeps asking for the next level. Once the
  * cluster reaches it, no peer talks to an older process, and that process is replaced.
  */
-import {FEATURE_LEVEL, LEVEL_FIRST, levelOf, makeIncarnation} from '../../../base/feature-level.ts'
+import {FEATURE_LEVEL, LEVEL_OLDEST, levelOf, makeIncarnation} from '../../../base/feature-level.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
 import type {SimCluster} from '../sim-cluster.ts'
@@ -29,9 +29,9 @@ export class Versions {
 
   #draw(isFounder: boolean): number {
     if (!this.#random) return FEATURE_LEVEL
-    const agreed = this.#sim.newestMap()?.level ?? LEVEL_FIRST
-    const isOld = agreed === LEVEL_FIRST && !this.#isForth && this.#random.below(2) === 0
-    return isFounder || isOld ? LEVEL_FIRST : FEATURE_LEVEL
+    const agreed = this.#sim.newestMap()?.level ?? LEVEL_OLDEST
+    const isOld = agreed === LEVEL_OLDEST && !this.#isForth && this.#random.below(2) === 0
+    return isFounder || isOld ? LEVEL_OLDEST : FEATURE_LEVEL
   }
 
   /** True in the second half of the faults, when no node is rolled back any more. */
@@ -60,14 +60,14 @@ export class Versions {
     const leader = nodes.find(({cluster}) => cluster.leader !== null)
     leader?.cluster.propose({type: 'level', level: FEATURE_LEVEL})
     this.#replaceOld()
-    const others = this.#isForth ? nodes.filter(({incarnation}) => levelOf(incarnation) === LEVEL_FIRST) : nodes
+    const others = this.#isForth ? nodes.filter(({incarnation}) => levelOf(incarnation) === LEVEL_OLDEST) : nodes
     const node = others[random.below(Math.max(1, others.length))]
     if (node && !node.isDead) sim.faults.leave(node)
   }
 
   #replaceOld(): void {
     const sim = this.#sim
-    const level = sim.newestMap()?.level ?? LEVEL_FIRST
+    const level = sim.newestMap()?.level ?? LEVEL_OLDEST
     for (const node of sim.running()) {
       const i = sim.ids.indexOf(node.id)
       if (levelOf(node.incarnation) >= level || i < 0) continue

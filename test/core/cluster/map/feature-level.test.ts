@@ -53,10 +53,16 @@ test('until it has risen, snapshots are what nodes of the first level expect; th
   expect(ClusterMap.fromSnapshot(map.toSnapshot()).level).toBe(2)
 })
 
-test('a process of the first level does not know the entry, and has the same map all the same while it is refused', () => {
-  const text = JSON.stringify({type: 'level', level: 2})
-  expect(parseEntry(text, 1)).toBeNull()
-  const [old, current] = [mapOf(1, 2), mapOf(1, 2)]
-  current.apply(parseEntry(text)!)
-  expect(current.toSnapshot()).toBe(old.toSnapshot())
+test('an offline upgrade passes over the old members, but only below level 9', () => {
+  const offline = parseEntry(JSON.stringify({type: 'level', level: 10, isOffline: true}))!
+  const [old, current] = [mapOf(8, 8), mapOf(9, 9)]
+  mustApply(old, {type: 'level', level: 8}, offline)
+  expect(old.level).toBe(10)
+  mustApply(current, {type: 'level', level: 9})
+  expect(current.apply(offline).error).toMatch(/reaches only feature level 9/)
+})
+
+test('a process does not know the entries of a later level', () => {
+  const text = JSON.stringify({type: 'indexes', version: 0, token: '0000000a', removed: [], added: []})
+  expect([parseEntry(text, 8), parseEntry(text, 9)?.type]).toEqual([null, 'indexes'])
 })

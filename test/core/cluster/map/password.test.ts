@@ -1,7 +1,7 @@
 /** The map remembers that clients need a password, and the leader lets in nobody who has none. */
 import {expect, test} from 'vitest'
 import {LEASE_MS_MAX, PROPOSAL_RETRY_MS} from '../../../../src/constants.ts'
-import {makeIncarnation} from '../../../../src/base/feature-level.ts'
+import {LEVEL_OLDEST, makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
 import {Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
@@ -36,7 +36,7 @@ test('it is remembered from the second level on, in snapshots too, and forgotten
 })
 
 test('a process without one is refused, member or not; one that is in already stays', () => {
-  const map = mapAt(2)
+  const map = mapAt(LEVEL_OLDEST)
   mustApply(map, {type: 'joined', member: member(1)}, WANTED)
   const now = 10 * LEASE_MS_MAX
   const raft = {role: 'leader', hasCommittedInTerm: true, commitIndex: 0, lastIndex: 0, quorumAt: now}
@@ -68,15 +68,14 @@ test('a process without one is refused, member or not; one that is in already st
   expect(proposed).toEqual([{type: 'joined', member: member(2)}])
 })
 
-test('a node proposes it until the map shows it, and not before the cluster can remember it', () => {
+test('a node proposes it until the map shows it', () => {
   const wish = new PasswordWish()
   const proposed: MapEntry[] = []
   const tick = (map: ClusterMap, now: number): void => wish.tick(map, now, (entry) => void proposed.push(entry))
   const map = mapAt(2)
   tick(map, 0)
-  wish.note(true)
-  tick(mapAt(1), 0)
   expect(proposed).toEqual([])
+  wish.note(true)
   tick(map, 0)
   tick(map, 1)
   tick(map, PROPOSAL_RETRY_MS)

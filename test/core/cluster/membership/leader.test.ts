@@ -1,8 +1,7 @@
 /** To whom the leader grants leases: not to those whose buckets are being given to others. */
 import {expect, test} from 'vitest'
-import {makeIncarnation} from '../../../../src/base/feature-level.ts'
+import {FEATURE_LEVEL, LEVEL_OLDEST, makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX, BUSY_MS_MAX} from '../../../../src/constants.ts'
-import {LEVEL_SHORT_LEASE} from '../../../../src/core/cluster/map/lease-terms.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
 import {Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
@@ -11,11 +10,11 @@ import type {RaftConfig} from '../../../../src/core/cluster/consensus/types.ts'
 import type {Raft} from '../../../../src/core/cluster/consensus/raft.ts'
 import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
-const OF_MEMBERS: ReadonlySet<MapEntry['type']> = new Set(['down', 'up', 'joined', 'returned'])
+const OF_MEMBERS: ReadonlySet<MapEntry['type']> = new Set(['down', 'up', 'joined', 'returned', 'level'])
 
 /** A leader of three nodes, long enough in office; what it proposes is applied when the test says so. */
 class Office {
-  readonly map = makeMap(1)
+  readonly map = Object.assign(makeMap(1), {level: LEVEL_OLDEST})
   readonly log: MapEntry[] = []
   config: RaftConfig = {voters: [0, 1, 2].map(nodeId), learners: []}
   /** The nodes whose process in the map is not their first. */
@@ -61,7 +60,6 @@ class Office {
 
   /** Leases are short, and both followers have just renewed theirs. */
   shorten(): this {
-    this.map.level = LEVEL_SHORT_LEASE
     this.map.lease = {grantMs: LEASE_MS_DEFAULT, waitMs: LEASE_MS_DEFAULT}
     for (const n of [1, 2]) expect(this.lease(n)).toBe(LEASE_MS_DEFAULT)
     return this
@@ -92,6 +90,16 @@ class Office {
 
 test('who is up has a lease', () => {
   expect(new Office().lease(1)).toBe(LEASE_MS_MAX)
+})
+
+test('below level 9 the leader raises the level once, and until then grants no lease and admits no node', () => {
+  const office = new Office()
+  office.map.level = LEVEL_OLDEST - 1
+  office.pass(2 * FAILURE_TIMEOUT_MS)
+  expect([office.lease(1), office.leader.join(makeMember(3), office.now).status]).toEqual([0, 'wait'])
+  expect(office.log).toEqual([{type: 'level', level: FEATURE_LEVEL, isOffline: true}])
+  office.applyAll()
+  expect(office.lease(1)).toBe(LEASE_MS_MAX)
 })
 
 test('who is down has none before it is agreed that it is up again, though it be heard of', () => {

@@ -1,13 +1,15 @@
 /** How a leader changes the length of leases, and how long it waits for those of earlier leaders. */
 import {expect, test} from 'vitest'
+import {LEVEL_OLDEST} from '../../../../src/base/feature-level.ts'
 import {LEASE_MARGIN_MS} from '../../../../src/constants.ts'
-import {LEVEL_SHORT_LEASE, LONG_LEASE, type LeaseTerms} from '../../../../src/core/cluster/map/lease-terms.ts'
+import {LONG_LEASE} from '../../../../src/core/cluster/map/replay-rules.ts'
 import {Leases} from '../../../../src/core/cluster/membership/leases.ts'
 import {makeMap, nodeId} from '../make.ts'
 import type {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
+import type {LeaseTerms} from '../../../../src/core/cluster/map/lease-terms.ts'
 
-function mapWith(lease: LeaseTerms, level = LEVEL_SHORT_LEASE): ClusterMap {
-  return Object.assign(makeMap(), {lease, level})
+function mapWith(lease: LeaseTerms): ClusterMap {
+  return Object.assign(makeMap(), {lease, level: LEVEL_OLDEST})
 }
 
 /** Each step that a leader takes from `from` to `until`, as `time: grantMs waitMs`. */
@@ -36,12 +38,6 @@ test('a new leader, or another change, begins the pause again', () => {
   expect(steps(first, map, 500, 0, 700)).toEqual(['0: 500 800'])
   expect(steps(first, map, 300, 700, 1_400)).toEqual(['700: 300 800'])
   expect(steps(new Leases(1_400), map, 300, 1_400)).toEqual(['2208: 300 300'])
-})
-
-test('below the feature level nothing changes', () => {
-  const map = mapWith(LONG_LEASE, LEVEL_SHORT_LEASE - 1)
-  expect(steps(new Leases(0), map, 300)).toEqual([])
-  expect(map.apply({type: 'lease', grantMs: 300, waitMs: 800}).error).toMatch(/needs feature level 8/)
 })
 
 test('the map refuses both steps at once, and a lease that outlasts the wait', () => {

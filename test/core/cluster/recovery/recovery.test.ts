@@ -14,7 +14,6 @@ function afterOutage(...others: MemberInfo[]): ClusterMap {
   const map = makeMap(2)
   addCopies(map, ALL, MISSING)
   mustApply(map, ...others.map((member) => ({type: 'joined', member}) as const))
-  map.level = 2
   Object.assign(map.members[0]!, {isDown: true, isRecovering: true})
   map.members[MISSING]!.isDown = true
   return map

@@ -1,7 +1,7 @@
 /**
  * Two versions of kv in one cluster: what the older one does not know, and a level that rises only when all know it.
  */
-import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../../../src/base/feature-level.ts'
+import {FEATURE_LEVEL, LEVEL_OLDEST, levelOf} from '../../../../src/base/feature-level.ts'
 import {OP_PART_SET} from '../../../../src/record/op.ts'
 import {makeRecord, writeRecord} from '../../../record/make.ts'
 import {SERVED_MS} from './words.ts'
@@ -34,11 +34,11 @@ function* unknownRecord(stage: Stage): Script {
 /** The operator asks for the next level too early, and the leader dies meanwhile. */
 function* halfUpgraded(stage: Stage): Script {
   const {sim} = stage
-  const old = sim.ids.map((_, i) => i).filter((i) => levelOf(stage.node(i).incarnation) === LEVEL_FIRST)
+  const old = sim.ids.map((_, i) => i).filter((i) => levelOf(stage.node(i).incarnation) === LEVEL_OLDEST)
   for (const i of old) {
     stage.propose({type: 'level', level: FEATURE_LEVEL})
     yield stage.wait(100)
-    if (stage.map.level !== LEVEL_FIRST) sim.violated('the level rose above a member')
+    if (stage.map.level !== LEVEL_OLDEST) sim.violated('the level rose above a member')
     yield* replace(stage, i)
   }
   stage.propose({type: 'level', level: FEATURE_LEVEL})
