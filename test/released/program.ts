@@ -38,6 +38,11 @@ export class VersionedNode extends NodeProcess {
     return startChild(this.kv, [...this.#command, ...this.flags, '--port', `${this.port}`, '--json', ...seeds])
   }
 
+  /** Starts the process, and does not wait until it serves. */
+  begin(): void {
+    this.child = this.launch([])
+  }
+
   /** Stops it in good order and starts it as this version. Returns the exit code of the old process. */
   async restartAs(kv: string, others: readonly number[]): Promise<number | string> {
     const code = await this.stop()
