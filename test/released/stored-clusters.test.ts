@@ -14,6 +14,7 @@ import {send} from './content.ts'
 import {RELEASES} from './releases.ts'
 import {NOW, RunningCluster} from './running-cluster.ts'
 import {HAS, askMasters, contentOf, unpackCluster} from './stored-cluster.ts'
+import {requestsOf} from './types.ts'
 import {UNFINISHED_KEYS, valueOf} from './unfinished.ts'
 
 const LONG = {timeout: 180_000}
@@ -27,6 +28,7 @@ async function loadDataLog(cluster: RunningCluster): Promise<void> {
   await first.kill()
   first.flags = ['--load', cluster.stored.log!.dir, '--accept-loss']
   await cluster.start(NOW, [first])
+  await cluster.operate(['buckets', 'rebalance'])
 }
 
 describe.each(RELEASES)('a cluster of %s', (release) => {
@@ -70,8 +72,9 @@ describe('an unfinished job of a tool is finished by this version', () => {
     const cluster = await RunningCluster.of('unfinished.files.zst', name)
     await cluster.start()
     await cluster.operate(words)
-    await cluster.operate(['cluster', 'check', '--wait'])
-    return cluster.nodes[0]!.standalonePort
+    const port = cluster.nodes[0]!.standalonePort
+    expect(await send(port, requestsOf('SET new 1; DEL new'))).toEqual(['+OK\r\n', ':1\r\n'])
+    return port
   }
 
   async function expectKeys(port: number, database: number, numbers: readonly number[]): Promise<void> {
