@@ -1,5 +1,5 @@
 /**
- * A cluster of a release is upgraded node by node while stock clients and the tester's work, and in the end the feature
+ * A cluster of the latest release is upgraded node by node while stock clients and the tester's work, and in the end the feature
  * level rises: no stock client sees an error, no answer is wrong, and who is older then is turned away with words. In
  * the release tier one node also goes back and forth.
  *
@@ -18,10 +18,11 @@ import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {send} from '../released/content.ts'
 import {TYPE_READS, TYPE_WRITES} from '../released/types.ts'
+import {askMasters} from '../released/stored-cluster.ts'
 import {unpackProgram, VersionedNode} from '../released/program.ts'
 import {ProcessCluster} from './support/processes.ts'
 import {StockLoad} from './support/stock-load.ts'
-import {LATEST, RELEASES, WITH_MIXED_ROLES} from '../released/releases.ts'
+import {LATEST} from '../released/releases.ts'
 import {FEATURE_LEVEL} from '../../src/base/feature-level.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
@@ -37,46 +38,38 @@ afterEach(async () => {
   cluster = null
 })
 
-for (const release of RELEASES) {
-  const options = {tags: release === LATEST ? ['ci'] : [], timeout: 400_000}
-  test(`a cluster of ${release} is upgraded under load`, options, () => upgrade(release))
-}
-
-/** The replies of whichever node is each key's master. */
-async function askMasters(nodes: readonly VersionedNode[], requests: readonly string[][]): Promise<string[]> {
-  const replies = await Promise.all(nodes.map(({port}) => send(port, requests)))
-  return requests.map((_, i) => replies.map((all) => all[i]!).find((reply) => !reply.startsWith('-MOVED')) ?? 'nobody')
-}
+test(`a cluster of ${LATEST} is upgraded under load`, {tags: ['ci'], timeout: 400_000}, () => upgrade())
 
 /**
  * Stores every type in the old version. In the end the new one writes snapshots of it in its own format, and restarts
  * from them.
  */
 async function writeTypes(nodes: readonly VersionedNode[]): Promise<{checkAfterRestart(): Promise<void>}> {
+  const ports = nodes.map(({port}) => port)
   const reads = [
     ...TYPE_READS.filter(([name]) => !/^(DBSIZE|FCALL|FUNCTION)$/.test(name!)),
     ['HMGET', 'hash', 'a', 'b'],
   ]
-  await askMasters(nodes, [...TYPE_WRITES, ['HSET', 'hash', 'a', '1', 'b', '2']])
-  const wanted = await askMasters(nodes, reads)
+  await askMasters(ports, [...TYPE_WRITES, ['HSET', 'hash', 'a', '1', 'b', '2']])
+  const wanted = await askMasters(ports, reads)
   expect(wanted.filter((reply) => /^(-|\*0|\$-1|nobody)/.test(reply))).toEqual([])
   const checkAfterRestart = async (): Promise<void> => {
-    expect(await askMasters(nodes, reads)).toEqual(wanted)
+    expect(await askMasters(ports, reads)).toEqual(wanted)
     for (const {port} of nodes) await send(port, [['BGREWRITEAOF']])
     const isRewritten = async ({port}: VersionedNode): Promise<boolean> =>
       (await send(port, [['INFO', 'persistence']]))[0]!.includes('aof_rewrite_in_progress:0')
     for (const node of nodes) await waitFor('the log is rewritten', () => isRewritten(node))
     await Promise.all(nodes.map((node) => node.kill()))
-    await Promise.all(nodes.map((node) => node.start(nodes.map(({port}) => port))))
-    await waitFor('all is back', async () => isDeepStrictEqual(await askMasters(nodes, reads), wanted), {
+    await Promise.all(nodes.map((node) => node.start(ports)))
+    await waitFor('all is back', async () => isDeepStrictEqual(await askMasters(ports, reads), wanted), {
       timeoutMs: 60_000,
     })
   }
   return {checkAfterRestart}
 }
 
-async function upgrade(release: string): Promise<void> {
-  const then = unpackProgram(release)
+async function upgrade(): Promise<void> {
+  const then = unpackProgram(LATEST)
   const folder = tempDir('upgrade').path
   const nodes = new ProcessCluster()
   cluster = nodes
@@ -90,12 +83,12 @@ async function upgrade(release: string): Promise<void> {
   await nodes.adopt(log)
   await nodes.settled(COPIES)
 
-  const types = release === LATEST ? await writeTypes(data) : null
+  const types = await writeTypes(data)
   const report = join(folder, 'report')
   const flags = ['--faults', 'none', '--seconds', `${LOAD_SECONDS}`, '--rate', '1k', '--clients', '30', '--seed', '1']
   const attached = ['--attach', `127.0.0.1:${nodes.ports[0]}`, '--on-fault', 'true', '--report', report]
   const dataPorts = data.map(({port}) => port)
-  const load = await StockLoad.start(dataPorts, {hasMixedRoles: WITH_MIXED_ROLES.includes(release)})
+  const load = await StockLoad.start(dataPorts)
   const tester = startChild(NOW, ['chaos', ...attached, ...flags])
   const change = async (node: VersionedNode, kv: string): Promise<void> => {
     await load.progress(STEP_OPERATIONS)
@@ -135,7 +128,7 @@ async function upgrade(release: string): Promise<void> {
   expect(await tester.exited, tester.stdout() + tester.stderr()).toBe(0)
   const record = JSON.parse(readFileSync(join(report, 'report.json'), 'utf8')) as RunRecord
   expect(record).toMatchObject({verdict: 'pass', reasons: []})
-  await types?.checkAfterRestart()
+  await types.checkAfterRestart()
 
   if (rises) {
     const late = new VersionedNode(await freePort(), then, ['node', 'start', '--data-dir', join(folder, 'late')])
@@ -144,7 +137,7 @@ async function upgrade(release: string): Promise<void> {
     )
     expect(await b!.stop()).toBe(0)
     b!.kv = then
-    await expect(b!.start(nodes.ports)).rejects.toThrow(/feature level|format 2/)
+    await expect(b!.start(nodes.ports)).rejects.toThrow(/feature level/)
   }
   expect((await run(NOW, ['log', 'verify', join(folder, 'log')])).exit).toBe(0)
 }

@@ -1,5 +1,5 @@
 /**
- * A script that was written for a release finds its commands and flags in this version.
+ * A script that was written for the latest release finds its commands and flags in this version.
  *
  * @module-tag ci
  */
@@ -8,7 +8,7 @@ import {join} from 'node:path'
 import {expect, test} from 'vitest'
 import {REPO_ROOT} from '../support/paths.ts'
 import {readJson} from './bundle.ts'
-import {RELEASES, missingOf} from './releases.ts'
+import {LATEST, missingOf} from './releases.ts'
 
 interface Input {
   readonly type?: string
@@ -46,8 +46,8 @@ function requirements({id, flags, args}: Command): string[] {
   return inputs.filter(([, {required}]) => required).map(([name]) => `${id} ${name}`)
 }
 
-test.each(RELEASES)('every command line of %s is still accepted', (release) => {
-  const files = readJson<Record<string, string>>(join(import.meta.dirname, release, 'program.json.zst'))
+test(`every command line of ${LATEST} is still accepted`, () => {
+  const files = readJson<Record<string, string>>(join(import.meta.dirname, LATEST, 'program.json.zst'))
   const then = commandsOf(files[MANIFEST]!)
   const now = commandsOf(readFileSync(join(REPO_ROOT, MANIFEST), 'utf8'))
   expect(then.length).toBeGreaterThan(10)

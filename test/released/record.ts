@@ -3,11 +3,13 @@
  * is run in. Run once for a release with a new format or feature level; the tests beside this file then open it for
  * ever.
  *
- *   program.json.zst        the program itself, for rolling upgrades: dist, bin, package.json
+ *   program.json.zst        the program itself, for the rolling upgrade: dist, bin, package.json
  *   map-entries.json.zst    entries of the agreed log, whether each changed the map, and the map in the end
  *   stored.json.zst         savefiles, a data log (compressed, sealed and open segments, a torn tail), data dirs,
  *                           contexts
  *   content.json            what clients read from it
+ *
+ * Then `record-cluster.ts` adds the data dirs of a whole cluster. Only the latest release keeps its program.
  */
 import {execFileSync} from 'node:child_process'
 import {cpSync, mkdirSync, rmSync, writeFileSync} from 'node:fs'

@@ -13,8 +13,5 @@ export const APPLICATION_TOOLS = join(CACHE, 'kv-application-tools')
 /** Where .ci/valkey installs Valkey. */
 export const CACHED_VALKEY = join(CACHE, 'kv-valkey-9.1/bin/valkey-server')
 
-/** Where .ci/redis-py installs redis-py 4.4.2. */
-export const CACHED_REDIS_PY = join(CACHE, 'kv-redis-py-4.4.2')
-
 /** Public test data that stays outside the project. Its tests are skipped where this folder is missing. */
 export const OUTSIDE_DATA = process.env['KV_TESTS_DATA'] ?? join(REPO_ROOT, '../shared')

@@ -9,7 +9,7 @@ import {execFileSync} from 'node:child_process'
 import {accessSync, constants, existsSync} from 'node:fs'
 import {delimiter, join} from 'node:path'
 import {beforeAll, beforeEach, TestRunner} from 'vitest'
-import {APPLICATION_TOOLS, CACHED_REDIS_PY, CACHED_VALKEY} from './paths.ts'
+import {APPLICATION_TOOLS, CACHED_VALKEY} from './paths.ts'
 import {NEEDS} from './runner/left-out.ts'
 
 /** Debian's file. Only root may read it, so .ci/run makes a copy. */
@@ -32,7 +32,6 @@ const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'the stock redis.conf': () => succeeds('test', '-r', STOCK_REDIS_CONF),
   'the tools of .ci/application-tools': () => existsSync(APPLICATION_TOOLS),
   'the Valkey of .ci/valkey': () => Boolean(process.env['VALKEY_SERVER']) || existsSync(CACHED_VALKEY),
-  'the redis-py of .ci/redis-py': () => existsSync(CACHED_REDIS_PY),
   Linux: () => process.platform === 'linux',
   'libhiredis-dev': () => existsSync('/usr/include/hiredis/hiredis.h') && hasProgram('gcc'),
 }

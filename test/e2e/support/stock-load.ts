@@ -8,9 +8,8 @@
  */
 import {fileURLToPath} from 'node:url'
 import {startChild, type Child} from '../../support/child.ts'
-import {CACHED_REDIS_PY} from '../../support/paths.ts'
 import {sleep, waitFor} from '../../support/wait.ts'
-import {hasProgram, needsPrograms} from '../../support/programs.ts'
+import {hasProgram} from '../../support/programs.ts'
 import {KeyBook} from './key-book.ts'
 import {
   openIoredis,
@@ -42,11 +41,6 @@ export interface StockReport {
 
 export interface StockOptions {
   readonly secure?: Secure
-  /**
-   * True if the cluster starts with 0.6 or older. The load then uses redis-py 4.4.2, as src/docs/upgrades.md requires.
-   * Debian's 4.3 keeps the first role that it sees for a node, and fails once it knows no running node as a master.
-   */
-  readonly hasMixedRoles?: boolean
 }
 
 interface Worker {
@@ -65,8 +59,7 @@ export class StockLoad {
 
   /** Starts all clients; resolves when each of them has done something. `ports`: nodes that they are told of. */
   static async start(ports: readonly number[], options: StockOptions = {}): Promise<StockLoad> {
-    const {secure, hasMixedRoles} = options
-    if (hasMixedRoles) needsPrograms('the redis-py of .ci/redis-py')
+    const {secure} = options
     const load = new StockLoad([
       await NodeWorker.start('ioredis', openIoredis, ports, secure),
       await NodeWorker.start('redis', openNodeRedis, ports, secure),
@@ -202,10 +195,10 @@ class PythonWorker implements Worker {
   readonly client = 'redis-py'
   readonly #child: Child
 
-  constructor(ports: readonly number[], {secure, hasMixedRoles}: StockOptions) {
+  constructor(ports: readonly number[], {secure}: StockOptions) {
     const script = fileURLToPath(new URL('./stock_load.py', import.meta.url))
     this.#child = startChild(PYTHON, [script, this.client, ...ports.map(String)], {
-      env: {SECURE: JSON.stringify(secure ?? null), ...(hasMixedRoles ? {PYTHONPATH: CACHED_REDIS_PY} : {})},
+      env: {SECURE: JSON.stringify(secure ?? null)},
     })
   }
 

@@ -1,7 +1,6 @@
 /**
- * The way of src/docs/security.md, with stock clients at work all the time: a cluster of the last release without TLS
- * is upgraded, encrypted, given users, closed to plain text and to `default`, and has its certificate renewed. No
- * client sees an error.
+ * The steps of src/docs/security.md, with stock clients at work all the time: a cluster without TLS is encrypted, given
+ * users, closed to plain text and to `default`, and has its certificate renewed. No client sees an error.
  *
  * @module-tag release
  */
@@ -9,7 +8,7 @@ import {writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {kv} from '../cli/kv-command.ts'
-import {unpackProgram, VersionedNode} from '../released/program.ts'
+import {VersionedNode} from '../released/program.ts'
 import {Authority, tlsFlags} from '../support/certificates.ts'
 import {run} from '../support/child.ts'
 import {callOnce} from '../support/database-nodes.ts'
@@ -31,9 +30,8 @@ async function expectNoError(load: StockLoad): Promise<void> {
     expect({client, errors, wrongReads}).toEqual({client, errors: {}, wrongReads: []})
 }
 
-test('a cluster of 0.5 is upgraded, encrypted and given users under load', async () => {
+test('a cluster is encrypted and given users under load', async () => {
   needsPrograms('redis-cli')
-  const then = unpackProgram('a4b0b8b')
   const folder = tempDir('secure').path
   const authority = new Authority()
   const tls = authority.node()
@@ -42,7 +40,7 @@ test('a cluster of 0.5 is upgraded, encrypted and given users under load', async
   const nodes: VersionedNode[] = []
   for (const name of ['a', 'b', 'c']) {
     const command = ['node', 'start', '--data-dir', join(folder, name), '--standalone-port', '0']
-    nodes.push(new VersionedNode(await freePort(), then, command))
+    nodes.push(new VersionedNode(await freePort(), NOW, command))
     await cluster.adopt(nodes.at(-1)!)
   }
   await cluster.settled(COPIES)
@@ -60,12 +58,10 @@ test('a cluster of 0.5 is upgraded, encrypted and given users under load', async
     expect(done, done.stderr).toMatchObject({exit: 0})
   }
 
-  const plain = await StockLoad.start(ports, {hasMixedRoles: true})
+  const plain = await StockLoad.start(ports)
   await roll(plain, tlsFlags(tls))
   const file = join(folder, 'password')
   writeFileSync(file, 'a-password\n')
-  expect(await callOnce(ports[0]!, 'ACL', 'SETUSER', 'app')).toContain('kv cluster upgrade')
-  await operate('cluster', 'upgrade', '--yes')
   await operate('user', 'set', 'admin', 'on', 'allcommands', 'allkeys', '--new-password-file', file)
   await operate('user', 'set', 'app', 'on', '~*redis*', '~*valkey*', '+@all', '-@admin', '--new-password-file', file)
   await expectNoError(plain)
