@@ -17,6 +17,7 @@ import {VersionedNode, unpackProgram} from '../released/program.ts'
 import {LATEST} from '../released/releases.ts'
 import {NOW, RunningCluster} from '../released/running-cluster.ts'
 import {askMasters} from '../released/stored-cluster.ts'
+import {requestsOf} from '../released/types.ts'
 import {run, startChild} from '../support/child.ts'
 import {callOnce} from '../support/database-nodes.ts'
 import {freePort} from '../support/ports.ts'
@@ -159,7 +160,7 @@ test.for(['3075ddd', '0.8.0'])('kv start opens the data dir of a single node of 
     return (await callOnce(port, 'PING').catch(() => '')) === '+PONG\r\n'
   }
   await waitFor('kv start serves', serves, {timeoutMs: 120_000})
-  expect(await send(port, [['GET', 'key:299'], ['HLEN', 'large']])).toEqual(['$9\r\nvalue 299\r\n', ':600\r\n']) // prettier-ignore
+  expect(await send(port, requestsOf('GET key:299; HLEN large'))).toEqual(['$9\r\nvalue 299\r\n', ':600\r\n'])
   const status = await run(NOW, ['cluster', 'status', '--json', '--node', `127.0.0.1:${port}`])
   expect(JSON.parse(status.stdout)).toMatchObject({level: FEATURE_LEVEL})
 })

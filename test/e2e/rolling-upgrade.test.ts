@@ -1,7 +1,7 @@
 /**
- * A cluster of the latest release is upgraded node by node while stock clients and the tester's work, and in the end the feature
- * level rises: no stock client sees an error, no answer is wrong, and who is older then is turned away with words. In
- * the release tier one node also goes back and forth.
+ * A cluster of the latest release is upgraded node by node while stock clients and the tester's work, and in the end
+ * the feature level rises. No stock client sees an error, no answer is wrong, and an older node is then refused with a
+ * message. In the release tier one node also goes back and forth.
  *
  * @module-tag release
  * @module-tag scaled

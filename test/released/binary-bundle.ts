@@ -1,6 +1,6 @@
 /**
- * Folders with data logs, kept as one small file. Its content is a line of JSON with each file's path and size, followed
- * by their bytes.
+ * Folders with data logs, kept as one small file. Its content is a line of JSON with each file's path and size,
+ * followed by their bytes.
  *
  * A log has a block for each bucket, and CRCs do not compress. So in a bundle, a block's offset and CRCs are XORed with
  * the values that they should have, which leaves zeros. Unpacking restores the recorded bytes exactly.

@@ -61,7 +61,7 @@ test('a cluster that ran 0.1 to 0.8 opens whole, and again after a crash', {...L
   await cluster.kill()
   await cluster.start()
   await cluster.operate(['cluster', 'check', '--wait'])
-  expect(await askMasters(ports, [['JSON.GET', 'new'], ['DEL', 'new']])).toEqual(['$7\r\n{"a":1}\r\n', ':1\r\n']) // prettier-ignore
+  expect(await askMasters(ports, requestsOf('JSON.GET new; DEL new'))).toEqual(['$7\r\n{"a":1}\r\n', ':1\r\n'])
   await cluster.expectWhole(FEATURE_LEVEL)
 })
 

@@ -3,7 +3,7 @@
  * keys `key:N`:
  *
  *   migration-7, migration-8        0.7 and 0.8 followed a Redis server, and had all its keys
- *   restore                         0.8 had written a part of `kv.backup`, which has half the keys in each of two databases
+ *   restore                         0.8 had written a part of `kv.backup`, which has them in two databases
  *   spread-copying, spread-moving   0.8 had copied, or moved, a part of database 0
  */
 export const UNFINISHED_KEYS = 4_000

@@ -69,8 +69,8 @@ export function broughtBy(
 }
 
 /**
- * Returns a new cluster's initial buckets, catalog and settings. `users` are the ones that this node stored or has in its
- * users file. They take precedence over loaded users, which may be older.
+ * Returns a new cluster's initial buckets, catalog and settings. `users` are the ones that this node stored or has in
+ * its users file. They take precedence over loaded users, which may be older.
  */
 export function foundingWith(
   brought: Brought | null,

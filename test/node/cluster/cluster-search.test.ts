@@ -45,7 +45,7 @@ test('an admitted peer is dialled at its new port, although the first node to an
   let dialled: readonly PeerAddress[] = []
   const search = new ClusterSearch({
     log: SILENT_LOG,
-    upgrade: new OfflineUpgrade({cluster: () => null, stored: () => seeker.stored, access: () => access}),
+    upgrade: new OfflineUpgrade({cluster: () => null, stored: () => seeker.stored, access: () => seeker.asker.access}),
     seeker: () => seeker,
     dial: (peers) => void (dialled = peers),
     startOver: () => Promise.reject(new Error('the node must stay in its cluster')),

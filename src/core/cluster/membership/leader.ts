@@ -13,8 +13,8 @@
  *
  * A member whose watchdog reports that it is busy is declared down later (stalls.ts). It gets no lease for that.
  *
- * A cluster below LEVEL_OLDEST must serve nothing. Its leader raises the level before it admits a node or grants a lease
- * (node/cluster/offline-upgrade.ts).
+ * A cluster below LEVEL_OLDEST must serve nothing. Its leader raises the level before it admits a node or grants a
+ * lease (node/cluster/offline-upgrade.ts).
  */
 import {FEATURE_LEVEL, LEVEL_OLDEST, levelOf, tooOld} from '../../../base/feature-level.ts'
 import {CLOCK_DRIFT, FAILURE_TIMEOUT_MS, HEARTBEAT_MS} from '../../../constants.ts'
