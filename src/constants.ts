@@ -252,7 +252,7 @@ export const LOG_ENTRY_BYTES_MAX = 1024 * 1024 * 1024
 export const LOG_SEGMENT_BYTES = 64 * 1024 * 1024
 /** The smallest segment size. A segment begins with a table of all buckets, which would dominate a smaller one. */
 export const LOG_SEGMENT_BYTES_MIN = 1024 * 1024
-/** The largest segment size that can be configured, because kv 0.6 reads a whole compressed segment into memory. */
+/** The largest segment size that can be configured. */
 export const LOG_SEGMENT_BYTES_MAX = 1024 * 1024 * 1024
 /** Entries of the data log that are written together. */
 export const LOG_GROUP_ENTRIES_MAX = 512

@@ -9,7 +9,7 @@ import {
   type RestartPlan,
 } from '../../src/cli/cluster/restart-plan.ts'
 import {restartNode, untilSteady, type RestartOptions} from '../../src/cli/cluster/restart.ts'
-import {levelNote} from '../../src/cli/cluster/upgrade.ts'
+import {levelNote, levelsOf, requireRolling} from '../../src/cli/cluster/upgrade.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
 import {withCluster} from '../../src/cli/connection/connect.ts'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
@@ -65,6 +65,7 @@ export default class ClusterRestart extends BaseCommand {
     return withCluster(flags, async (link) => {
       const state = await link.state()
       requireCluster(state)
+      requireRolling(levelsOf(state).now)
       const {clusterId} = state
       const earlier = flags['from-start'] ? null : await readPlan(clusterId)
       const nodes = namesOf(earlier ?? planRestart(state))

@@ -15,9 +15,6 @@ import {DATABASES_MAX} from '../constants.ts'
 import {bucketsWhere} from './bucket-ranges.ts'
 import {NO_TAG, prefixLength, tagBucket, tagOf} from './database-tag.ts'
 
-export const LEVEL_SPREAD = 8
-/** From this feature level on, `kv database spread` sends many keys in one request. */
-export const LEVEL_SPREAD_RECORDS = 9
 /** Stands for the spread database where a tag names a database. No key has it. */
 export const SPREAD_TAG = DATABASES_MAX
 export const SPREAD_PHASES = ['checking', 'copying', 'moving', 'cleaning', 'done'] as const

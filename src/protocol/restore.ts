@@ -10,7 +10,6 @@
 import {SPREAD_TAG} from '../base/spread.ts'
 import {DATABASES_MAX} from '../constants.ts'
 
-export const LEVEL_RESTORE = 8
 /**
  * The share by which a node may exceed its memory limit while a full cache is restored, because the keys never divide
  * among the nodes exactly as they did before.

@@ -42,8 +42,7 @@ async function startAll(trio: Trio, nodes = ALL): Promise<void> {
 
 async function stateAt(trio: Trio, i: number): Promise<ClusterState> {
   const text = await callOnce(trio.ports[i]!, 'CLUSTER', 'STATE')
-  const {underWay, ...state} = JSON.parse(text.slice(text.indexOf('{'))) as ClusterState & {underWay?: object}
-  return {...state, ...underWay}
+  return JSON.parse(text.slice(text.indexOf('{'))) as ClusterState
 }
 
 /** Sends each request to all live nodes, and returns the replies of the keys' masters. */

@@ -9,7 +9,7 @@ import {formatCount} from '../../tools/text/units.ts'
 import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Asked, Problem} from './problem.ts'
 
-/** The node's failure zone. Older nodes report none, so their host is used. */
+/** The node's failure zone. A node that reports none has its host as its zone. */
 export function zoneOfMember({zone, host}: MemberState): string {
   return zone ?? host
 }

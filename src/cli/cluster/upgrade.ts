@@ -29,14 +29,20 @@ export function versionOf({version}: MemberState): string {
   return version === undefined ? 'before 0.2' : version.replace(/[^\x21-\x7e]/g, '?').slice(0, 20)
 }
 
+/** Errors: E_LEVEL, if no node of this version can enter a cluster at this level. */
+export function requireRolling(now: number): void {
+  if (now >= LEVEL_OLDEST) return
+  throw new KvError(
+    'E_LEVEL',
+    `The cluster is at feature level ${now}, and a rolling upgrade to this kv needs level ${LEVEL_OLDEST}.`,
+    'Stop all nodes with the old version, and start them with this one on the same data dirs.',
+  )
+}
+
 /** Errors: E_LEVEL, which names the members that hold the level back, or the offline upgrade. */
 export function requireLevel({now, newest, late}: Levels): void {
-  if (now < LEVEL_OLDEST && (newest < LEVEL_OLDEST || late.length > 0))
-    throw new KvError(
-      'E_LEVEL',
-      `The cluster is at feature level ${now}, and a rolling upgrade to this kv needs level ${LEVEL_OLDEST}.`,
-      'Stop all nodes with the old version, and start them with this one on the same data dirs.',
-    )
+  // Nodes that all run 0.9 can still raise a lower level.
+  requireRolling(late.length === 0 ? newest : now)
   if (late.length === 0) return
   const names = late.map(lateName)
   const hint = late.every(({isDown}) => isDown)

@@ -40,7 +40,7 @@ export function askSettings({members, self}: ClusterState, link: ClusterLink): P
       connection = await Connection.connect(member.id === self ? link.address : member, {...link.access, ...limits})
       const reply = await connection.send(['CLUSTER', 'SETTINGS'])
       if (!isError(reply)) return {member, settings: parseSettings(reply)}
-      return lacking(/unknown subcommand/i.test(reply.text) ? 'it runs an older version of kv' : reply.text)
+      return lacking(reply.text)
     } catch (error) {
       if (error instanceof KvError) return lacking(error.message)
       throw error

@@ -181,8 +181,7 @@ export function parseState(text: string, from: Address): ClusterState {
   const state = value as (ClusterState & {readonly underWay?: Pick<ClusterState, 'isBalancing' | 'moves'>}) | null
   const isWhole = Array.isArray(state?.members) && Array.isArray(state.ranges) && Array.isArray(state.moves)
   if (isWhole && state?.version === VERSION) {
-    // While replicas are missing, the version 1 fields omit the moves in progress, which are in `underWay` instead
-    // (core/commands/cluster/cluster-state.ts).
+    // While replicas are missing, a node of 0.9 has these two fields in `underWay`.
     const {underWay, ...rest} = state
     return {...rest, ...underWay}
   }

@@ -16,7 +16,7 @@ const turnMsOf = (seed: number): number => (Math.floor(seed / 3) % 3 === 2 ? 2 :
 /** The kinds of operation that clients use by default. */
 const SEED_KINDS: readonly Kind[] = [...KINDS, 'queue', 'score', 'stream']
 
-/** A server of the first version has no scripts. */
+/** Long work needs scripts. It runs without a change of versions. */
 const LONG = {kinds: [...SEED_KINDS, 'transfer'], isMixed: false} as const
 
 /**

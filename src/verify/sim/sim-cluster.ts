@@ -32,10 +32,7 @@ export interface SimulationOptions {
   readonly turnMs?: number
   /** Some scripts and transactions are long, and the nodes' thresholds for long work are very low. */
   readonly isLong?: boolean
-  /**
-   * Clients use databases, through the standalone ports of arbitrary nodes. Not with `isMixed`: the first version has
-   * no databases.
-   */
+  /** Clients use databases, through the standalone ports of arbitrary nodes. */
   readonly isStandalone?: boolean
   /** With `isStandalone`: database 0 is spread. */
   readonly isSpread?: boolean

@@ -177,7 +177,6 @@ export class ClusterMap extends MapState {
     // Refuse an outdated `balanced`. A node that joined after the planner ran would otherwise stay empty.
     if (entry.type === 'balanced' && entry.revision !== this.revision) return 'the map has changed since'
     this.isBalancing = entry.type === 'rebalance'
-    if (!this.isBalancing) this.isRestoring = false
     return null
   }
 

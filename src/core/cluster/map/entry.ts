@@ -322,11 +322,6 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   },
 }
 
-/** The feature level that a cluster needs before it accepts entries of this type. */
-export function levelNeeded(type: MapEntry['type']): number {
-  return levelOfType(type)
-}
-
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
   return /^(scripts|scripts-flushed|libraries|indexes|users|settings|migration|restoration|spread|swap-databases|database-events|pin|unpin|tag-users)$/.test(
     entry.type,

@@ -10,9 +10,6 @@
  */
 import {LEASE_MS_MAX, LEASE_MS_MIN} from '../../../constants.ts'
 
-/** From this feature level on, leases may be shorter than LEASE_MS_MAX, and a refused connection hastens a failover. */
-export const LEVEL_SHORT_LEASE = 8
-
 export interface LeaseTerms {
   /** The leader grants leases of at most this length. */
   readonly grantMs: number

@@ -46,11 +46,6 @@ export class MapState {
   revision = 0
   /** True if members have joined or left since the planner last found the cluster balanced. */
   isBalancing = false
-  /**
-   * True if copies were lost with a node since the cluster was last balanced. This is a local observation, not in Raft
-   * snapshots.
-   */
-  isRestoring = false
   readonly members: (Member | null)[] = []
   readonly epoch = new Uint32Array(BUCKET_COUNT)
   readonly master = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)

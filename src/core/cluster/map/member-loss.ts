@@ -35,7 +35,6 @@ export function removeCopies(map: MapState, index: number, isGone: boolean | ((b
     if (wasTarget) map.target[bucket] = NO_NODE
     const isGoneHere = typeof isGone === 'boolean' ? isGone : isGone(bucket)
     const isCopy = map.isInSync(bucket, index) && removeCopy(map, bucket, index, isGoneHere, masters)
-    if (isCopy) map.isRestoring = true
     if (isCopy && mayGoOn && !wasMaster) keepSyncing(map, bucket, index)
     if (isCopy || wasSyncing || wasTarget) map.touch(bucket)
   }
@@ -86,7 +85,7 @@ export function deposer(map: MapState, index: number): (bucket: number) => boole
   const masters = countMasters(map)
   return (bucket) => {
     if (!hasOtherAlive(map, bucket, index)) return false
-    map.isRestoring = map.isBalancing = true
+    map.isBalancing = true
     return removeCopy(map, bucket, index, true, masters)
   }
 }

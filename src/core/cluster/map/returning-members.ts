@@ -92,7 +92,6 @@ function takeOutBehind(map: MapState, behind: Recovered['masters']): void {
     for (const bucket of parseBuckets(buckets) ?? []) {
       if (map.master[bucket] === index || !map.isInSync(bucket, index)) continue
       map.removeCopy(bucket, index)
-      map.isRestoring = true
     }
   }
 }

@@ -109,7 +109,7 @@ export function readSnapshot(map: MapState, text: string): void {
   map.marks = marks
   map.givenUp = givenUp
   map.revision = revision
-  map.isBalancing = map.isRestoring = isBalancing
+  map.isBalancing = isBalancing
   members.forEach((stored, index) => {
     const member = stored === null ? null : (renamed(stored, 'slot', 'index') as Member)
     must(member === null || (member.index === index && isMember(member)), `member ${index}`)

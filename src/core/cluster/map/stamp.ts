@@ -1,13 +1,11 @@
 /**
  * The metadata of a Raft entry: when it was proposed, by whom, and why. The map cannot read a clock, so the leader
- * writes the time into each entry, and every node derives the same events from it. Entries that were
- * stored below feature level 7 have no stamp.
+ * writes the time into each entry, and every node derives the same events from it. Entries that were stored below
+ * feature level 7 have no stamp.
  */
 import {FAILURE_TIMEOUT_MS} from '../../../constants.ts'
-import {levelNeeded, type MapEntry} from './entry.ts'
+import type {MapEntry} from './entry.ts'
 import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'
-
-export const LEVEL_EVENTS = levelNeeded('events')
 
 /** The causes for which a node is declared down, each with its text for events. */
 export const CAUSES = {

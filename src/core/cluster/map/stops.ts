@@ -111,7 +111,6 @@ function endAbsence(map: MapState, member: Member, isOverdue: boolean): string |
   if (member.isDown && !isOverdue) return 'it is not back'
   delete member.absence
   if (isOverdue) map.isBalancing = true
-  if (!map.isBalancing) map.isRestoring = false
   return null
 }
 

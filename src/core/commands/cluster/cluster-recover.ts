@@ -4,7 +4,8 @@
  * (cluster/survivor.ts).
  */
 import {CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'
-import {levelNeeded, parseEntry} from '../../cluster/map/entry.ts'
+import {parseEntry} from '../../cluster/map/entry.ts'
+import {levelOfType} from '../../cluster/map/replay-rules.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {furthestMap, goOnWithout} from '../../cluster/survivor.ts'
 import {ClusterView} from '../../execution/topology/view.ts'
@@ -39,7 +40,7 @@ function describe(cluster: Cluster): object {
     self: self.id,
     leader: raft.leader,
     log: {term: raft.tail.term, index: raft.lastIndex},
-    canRecover: map.level >= levelNeeded('given-up'),
+    canRecover: map.level >= levelOfType('given-up'),
     members: map.members.flatMap((member) =>
       member
         ? [

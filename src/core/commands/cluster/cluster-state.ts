@@ -121,7 +121,8 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     members: view.members.map((member) => membersLine(engine, {...member, port: portFor(asker, member)}, moves)),
     ...{wantedCopies, lost: formatBuckets(lost), down: formatBuckets(down)},
     underReplicated: formatBuckets(underReplicated),
-    ...activity(map, moves, underReplicated.length > 0),
+    isBalancing: map.isBalancing,
+    moves,
     ...heavyOf(map),
     ...(lost.length > 0 && cluster && {staleCopies: cluster.bucketRoles.stale.positionsOf(lost)}),
     ...roomFields(engine),
@@ -189,16 +190,6 @@ function membersLine(engine: ClusterPort, member: Member, moves: readonly Move[]
     isConnected: id === nodeId || (link?.isConnected ?? false),
     unackedBytes: link?.unackedBytes ?? 0,
   }
-}
-
-/**
- * The moves and the balancing in progress. While lost copies are being restored, they go into `underWay`, and the
- * fields that kv's first version reads show no activity. That version's `kv cluster check` exits 0 if anything is in
- * progress, and an operator who relied on it could lose the buckets that have only one copy.
- */
-function activity(map: ClusterMap, moves: readonly Move[], lacksCopies: boolean): object {
-  const underWay = {isBalancing: map.isBalancing, moves}
-  return lacksCopies && map.isRestoring ? {isBalancing: false, moves: [], underWay} : underWay
 }
 
 /** The moves in progress according to the map: replicas being made, and handoffs. */
