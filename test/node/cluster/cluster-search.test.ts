@@ -32,7 +32,7 @@ test('an admitted peer is dialled at its new port, although the first node to an
     await startAnswering({self: 'waiting', isAdmitted: false, members: before, waitsAt: member('waiting', 201)}),
     await startAnswering({self: 'admitted', isAdmitted: true, members: after}),
   ]
-  const access = {users: {nodePassword: '', nodeProof: null, storedDefault: null}, certificates: null}
+  const access = {users: {nodePassword: '', nodeProof: null, storedDefault: undefined}, certificates: null}
   const seeker = {
     cluster: {isAdmitted: false},
     clusterId: CLUSTER_ID,
