@@ -56,6 +56,7 @@ describe('CLUSTER PEERS and CLUSTER STATE', () => {
       revision: stage.cluster.map.revision,
       leader: SELF_ID,
       isAdmitted: true,
+      level: stage.cluster.map.level,
       members: [
         expect.objectContaining({id: SELF_ID, host: '10.0.0.99', port: 7379}) as unknown,
         {

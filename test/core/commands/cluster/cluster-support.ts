@@ -2,6 +2,7 @@
  * A node with a real cluster core, driven by hand: a cluster of one, founded at once, to which made-up members are
  * joined by proposing what they would have been the cause of. What it sends to them goes nowhere.
  */
+import {makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {BUCKET_COUNT, HEARTBEAT_MS, PLAN_BUCKETS_MAX} from '../../../../src/constants.ts'
 import {Raft} from '../../../../src/core/cluster/consensus/raft.ts'
 import {Cluster} from '../../../../src/core/cluster/cluster.ts'
@@ -16,7 +17,7 @@ import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 export const SELF_ID = 'ab'.repeat(20)
 
 /** A member that is only a name: the n-th is at 10.0.0.n:7000. */
-export function memberInfo(n: number, incarnation = 'c0'.repeat(8)): MemberInfo {
+export function memberInfo(n: number, incarnation = makeIncarnation('c0'.repeat(8))): MemberInfo {
   const host = `10.0.0.${n}`
   const id = n.toString(16).padStart(40, '0')
   return {id, incarnation, host, port: 7000, peerHost: host, peerPort: 17_000, isVoterOnly: false}
@@ -36,7 +37,7 @@ export class ClusterStage implements ClusterHost {
     const self: MemberInfo = {
       ...memberInfo(99),
       id: SELF_ID,
-      incarnation: 'f0'.repeat(8),
+      incarnation: makeIncarnation('f0'.repeat(8)),
       port: 7379,
       peerPort: 17_379,
       // A test that is reached over TCP says where.
