@@ -15,7 +15,3 @@ export const BLOOM_TYPE_NAME = 'MBbloom--'
 export function shownType(name: string): string {
   return name === JSON_TYPE_NAME ? 'json' : name === BLOOM_TYPE_NAME ? 'bloom' : name
 }
-
-export function isModuleType(name: string): boolean {
-  return name === JSON_TYPE_NAME || name === BLOOM_TYPE_NAME
-}
