@@ -35,6 +35,7 @@ import {DATABASES_DEFAULT} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
 import {driverOptionsOf, openStore} from './cluster/driver-options.ts'
 import {tuneRuntime} from './runtime/v8-flags.ts'
+import type {Membership} from './cluster/membership.ts'
 import type {Stored} from './cluster/cluster-facts.ts'
 import {isComplete} from '../savefile/format.ts'
 import {savefileExists} from '../savefile/savefile.ts'
@@ -131,10 +132,10 @@ async function startWith(
   const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)
   const parts: Parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor, edits}
   const shutdown = makeShutdown(log, parts, () => host.settings.get('on-stop')!.get())
-  supervisor?.attach(controlOf(engine, shutdown, admin, driver))
+  supervisor?.attach(controlOf(engine, shutdown, admin, driver.membership))
   host.connect({
     ...{server, ticker, saver, dumper, ...disks},
-    meet: (address) => driver.meet(address),
+    meet: (address) => driver.membership.meet(address),
     shutdown: (wanted) =>
       phase.isServing ? shutDownFor(parts, shutdown, wanted) : Promise.resolve({error: ERR_STARTING}),
   })
@@ -152,7 +153,7 @@ async function startWith(
   phase.isServing = true
   started.resolve()
   logStart(parts, options, log)
-  const control = {stop: (why: string) => shutdown.stop(why), waitReason: async () => driver.waitReason}
+  const control = {stop: (why: string) => shutdown.stop(why), waitReason: async () => driver.membership.waitReason}
   return {nodeId, keysLoaded, ...portsOf(options, parts), ...control, stopped: shutdown.stopped}
 }
 
@@ -161,7 +162,7 @@ function logStart({engine, server, driver}: Parts, options: NodeOptions, log: No
   warnOfUsersFile(engine, log)
   warnOfOverrides(engine, log)
   const where = {nodeId, host: options.host, port: server.ports.port, keys: keyspace.keyCount}
-  log.info(where, driver.waitReason === null ? 'serving' : 'listening, but waiting for other nodes')
+  log.info(where, driver.membership.waitReason === null ? 'serving' : 'listening, but waiting for other nodes')
   warnOfExposure(log, options, users, where.port)
 }
 
@@ -170,20 +171,23 @@ type Start = Omit<Past, 'edits'> & {host: EngineHost; disks: ReturnType<typeof d
 /** Opens the ports, loads the data, and creates or joins the cluster. Returns how many keys it has loaded. */
 async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, log}: Start): Promise<number> {
   const {engine, server, ticker, saver, dataDir, driver} = parts
+  const {membership} = driver
   const port = await takePorts(options, parts)
   const address = announced(options.announce ?? options.host, port)
   if (!isShut && mustBootstrap(options, stored)) await awaitCluster(parts, options, stored, address, log)
-  driver.borrowMap(address)
-  const loading = driver.requireUpgradable(address).then(() => loadAll(engine, options, {...disks, driver, saver}, log))
-  const {loaded, content} = await driver.checkWhile(address, openWhileLoading(server, engine, loading, isShut))
+  membership.borrowMap(address)
+  const loading = membership
+    .requireUpgradable(address)
+    .then(() => loadAll(engine, options, {...disks, membership, saver}, log))
+  const {loaded, content} = await membership.checkWhile(address, openWhileLoading(server, engine, loading, isShut))
   const keysLoaded = engine.keyspace.keyCount
   await driver.prepare()
   const peerPort = await listenForPeers(driver, options, port, log)
-  const {hasLeft} = driver.past
-  host.place(address, peerPort, () => ({othersAt: driver.missing, hasLeft}))
+  const {hasLeft} = membership.past
+  host.place(address, peerPort, () => ({othersAt: membership.missing, hasLeft}))
   ticker.start()
-  const brought = broughtBy(loaded, content, driver.rejoin, () => endLoad(loaded, parts, log))
-  if (brought && dataDir && driver.isFounder) await noteLoadBegins(dataDir, options, stored.facts)
+  const brought = broughtBy(loaded, content, membership.rejoin, () => endLoad(loaded, parts, log))
+  if (brought && dataDir && membership.isFounder) await noteLoadBegins(dataDir, options, stored.facts.asStored)
   await openWhenLate(server, engine, driver.begin(host.address, peerPort, brought), isShut)
   if (options.core?.isLate) await server.listenStandalone()
   return keysLoaded
@@ -237,16 +241,16 @@ function disksOf(
 async function loadAll(
   engine: Engine,
   options: NodeOptions,
-  {journal, driver, saver}: {journal: JournalFolder | null; driver: ClusterDriver; saver: Saver | null},
+  {journal, membership, saver}: {journal: JournalFolder | null; membership: Membership; saver: Saver | null},
   log: NodeLog,
 ): Promise<{loaded: LoadResult | null; content: ContentLoaded | null}> {
-  await journal?.load(engine, driver.past)
+  await journal?.load(engine, membership.past)
   if (journal && journal.whole.length > 0) requireNoLoad(options)
-  const content = await loadContent(engine, options, driver.isFounder, log)
+  const content = await loadContent(engine, options, membership.isFounder, log)
   // The journal takes precedence, because it is newer than the savefile of an earlier stop.
   const isBack = journal !== null && journal.whole.length > 0
   if (isBack || !saver) return {loaded: null, content}
-  return {loaded: await loadSaved(saver, driver.rejoin.length === 0, driver.isNewcomer), content}
+  return {loaded: await loadSaved(saver, membership.rejoin.length === 0, membership.isNewcomer), content}
 }
 
 /** Stops the node for SHUTDOWN or a cluster stop. Resolves to an error if the node keeps running. */

@@ -5,7 +5,7 @@ import {tmpdir} from 'node:os'
 import {join} from 'node:path'
 import {describeErrno} from '../disk/durable-file.ts'
 import {KvError} from '../errors.ts'
-import {hasLeft, keptAddresses, keptPeers, keptPlace} from '../node/cluster/cluster-facts.ts'
+import {parseFacts} from '../node/cluster/cluster-facts.ts'
 import {DataDir} from '../node/lifecycle/data-dir.ts'
 import {nodeRaftFileSystem, RaftStore} from '../node/raft-store/raft-store.ts'
 import {hasUnfinishedLoad} from '../node/lifecycle/unfinished-load.ts'
@@ -33,10 +33,11 @@ export async function readPast(folder: string, log: NodeLog): Promise<Past> {
   const dir = await DataDir.open(folder, '--data-dir', log)
   try {
     const guard = {confirm: () => dir.confirm(), wiping: () => dir.noteMember(false)}
-    const {store, state, facts} = await RaftStore.open(folder, nodeRaftFileSystem, guard)
+    const {store, state, facts: stored} = await RaftStore.open(folder, nodeRaftFileSystem, guard)
     await store.close()
-    const standing = state === null ? 'new' : hasLeft(facts) ? 'left' : 'member'
-    return {standing, others: keptAddresses(facts), nodeId: dir.nodeId, at: keptPlace(facts), peers: keptPeers(facts)}
+    const facts = parseFacts(stored)
+    const standing = state === null ? 'new' : facts.hasLeft ? 'left' : 'member'
+    return {standing, others: facts.addresses, nodeId: dir.nodeId, at: facts.place, peers: facts.peers}
   } finally {
     await dir.release()
   }

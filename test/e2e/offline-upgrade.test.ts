@@ -9,7 +9,7 @@ import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {FEATURE_LEVEL, LEVEL_OLDEST} from '../../src/base/feature-level.ts'
 import {BLOCK_HEAD_BYTES} from '../../src/datalog/segment/segment-format.ts'
-import {keptLevel, type Facts} from '../../src/node/cluster/cluster-facts.ts'
+import {parseFacts, type StoredFacts} from '../../src/node/cluster/cluster-facts.ts'
 import {readFrameFile} from '../../src/node/raft-store/load.ts'
 import {unpack} from '../released/bundle.ts'
 import {send} from '../released/content.ts'
@@ -29,7 +29,7 @@ const LEVEL_8 = ['0.8.0/cluster.files.zst', 'crash'] as const
 const PATIENT = {timeoutMs: 60_000}
 
 const levelIn = async (dir: string): Promise<number> =>
-  keptLevel((await readFrameFile(join(dir, 'raft/facts'))) as Facts)
+  parseFacts((await readFrameFile(join(dir, 'raft/facts'))) as StoredFacts).level
 
 /** The segments of the journal, by name. */
 function segmentsIn(dir: string): Record<string, Buffer> {

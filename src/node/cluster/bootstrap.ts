@@ -8,7 +8,7 @@ import {randomBytes} from 'node:crypto'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {BootstrapRule, type Sighting} from '../../core/cluster/membership/bootstrap-rule.ts'
-import {hasLeft, keptAddresses, type Stored} from './cluster-facts.ts'
+import type {Stored} from './cluster-facts.ts'
 import {ask, type Asker} from './find-peers.ts'
 import {resolveAll} from './resolve-names.ts'
 import {WaitLog} from './start-wait.ts'
@@ -26,7 +26,7 @@ const PAUSE_MS_MAX = 1_000
 
 /** True if the node must wait as `--bootstrap-expect` requires. A member does not: it returns to its own cluster. */
 export function mustBootstrap({bootstrapExpect, join = []}: NodeOptions, {state, facts}: Stored): boolean {
-  return bootstrapExpect !== undefined && join.length > 0 && (state === null || hasLeft(facts))
+  return bootstrapExpect !== undefined && join.length > 0 && (state === null || facts.hasLeft)
 }
 
 interface Parts {
@@ -53,7 +53,7 @@ export async function awaitCluster(
   rule.ignoresMemories = injectedBugs?.has('second-cluster') ?? false
   const waiting = (reason: string): BootstrapWait => (isBound ? {reason} : {waiter: rule.self, reason})
   // Also ask the stored addresses: the cluster that this node has left may still run on nodes that --join omits.
-  const addresses = [...new Map([...join, ...keptAddresses(facts)].map((one) => [formatAddress(one), one])).values()]
+  const addresses = [...new Map([...join, ...facts.addresses].map((one) => [formatAddress(one), one])).values()]
   const waitLog = new WaitLog(log)
   let pauseMs = PAUSE_MS_MIN
   engine.isReading = true
@@ -64,9 +64,9 @@ export async function awaitCluster(
     const decision = rule.decide(await Promise.all(targets.map((target) => look(target, asker))))
     if (decision.action !== 'wait') {
       engine.bootstrap = null
-      if (decision.action === 'join') return driver.chooseJoin([decision.member, ...join])
+      if (decision.action === 'join') return driver.membership.chooseJoin([decision.member, ...join])
       log.info({expected: bootstrapExpect}, 'no node has a cluster: this node creates it')
-      return driver.chooseJoin([])
+      return driver.membership.chooseJoin([])
     }
     if (waitLog.note(decision.reason)) pauseMs = PAUSE_MS_MIN
     engine.bootstrap = waiting(decision.reason)

@@ -21,14 +21,44 @@ import type {MemberInfo} from '../../core/cluster/map/member.ts'
 const REPLICAS_DEFAULT = 1
 const DISK_POLL_MS = 20
 
-/** The facts as they were read from disk, or null if there are none. */
-export type Facts = Readonly<Record<string, unknown>> | null
+/** The facts as they are on disk, or null if there are none. */
+export type StoredFacts = Readonly<Record<string, unknown>> | null
+
+/** What the node knew when it last saved its facts. An undefined field was not stored. */
+export interface Facts {
+  /** '' if there is none. */
+  readonly clusterId: string
+  readonly level: number
+  /** This node's previous client address. */
+  readonly place: NodeAddress | null
+  /** The client addresses of the other members. */
+  readonly addresses: readonly NodeAddress[]
+  /** The peer addresses of the other members. Empty if the node has left. */
+  readonly peers: readonly PeerAddress[]
+  /** True if the node handed all its buckets to other nodes and left the cluster. */
+  readonly hasLeft: boolean
+  /** Whether the remaining nodes kept logs when this node left. */
+  readonly hasLogs: boolean | undefined
+  /** The `--join` of the node's last start. */
+  readonly join: readonly NodeAddress[] | undefined
+  readonly wantsPassword: boolean
+  readonly users: readonly StoredUser[]
+  /** The record of members that were given up. */
+  readonly past: Past
+  /** `replicas` and `settings` are those of the node's last cluster if that ended with this node, or the defaults. */
+  readonly replicas: number
+  readonly settings: readonly StoredSetting[]
+  /** The creation flags of a cluster that ended with this node, after another node had created it. */
+  readonly creation: {readonly fsync?: FsyncMode; readonly spread?: Spread} | undefined
+  /** For saving the facts again unchanged. */
+  readonly asStored: StoredFacts
+}
 
 /** The Raft state and the facts that the node's previous incarnation stored. */
 export interface Stored {
   readonly storage: RaftStorage
   readonly state: RaftState | null
-  readonly facts: Readonly<Record<string, unknown>> | null
+  readonly facts: Facts
   /**
    * True if the node has left a cluster that still exists in the logs of other nodes. The node then joins no other
    * cluster unless an operator tells it to.
@@ -36,57 +66,31 @@ export interface Stored {
   readonly isBound?: boolean
 }
 
-/** Returns the stored cluster id, or '' if there is none. */
-export function keptClusterId(facts: Facts): string {
-  const kept = facts?.['clusterId']
-  return typeof kept === 'string' ? kept : ''
+/** Each release has added fields, so any of them may be missing. */
+export function parseFacts(asStored: StoredFacts): Facts {
+  const {clusterId, level, at, rejoin, peers, hasLogs, join, wantsPassword} = asStored ?? {}
+  const {users, marks, givenUp, replicas, settings, creation} = asStored ?? {}
+  const addresses = Array.isArray(rejoin) ? (rejoin as NodeAddress[]) : []
+  return {
+    clusterId: typeof clusterId === 'string' ? clusterId : '',
+    level: typeof level === 'number' ? level : LEVEL_FIRST,
+    place: (at ?? null) as NodeAddress | null,
+    addresses,
+    peers: Array.isArray(peers) ? (peers as PeerAddress[]) : [],
+    hasLeft: Array.isArray(peers) && peers.length === 0 && addresses.length > 0,
+    hasLogs: typeof hasLogs === 'boolean' ? hasLogs : undefined,
+    join: Array.isArray(join) ? (join as NodeAddress[]) : undefined,
+    wantsPassword: wantsPassword === true,
+    users: isUserList(users) ? users : [],
+    past: Array.isArray(marks) && Array.isArray(givenUp) ? {marks, givenUp} : NO_PAST,
+    replicas: typeof replicas === 'number' ? replicas : REPLICAS_DEFAULT,
+    settings: isSettingList(settings) ? settings : [],
+    creation: creation as Facts['creation'],
+    asStored,
+  }
 }
 
-/** Returns the cluster's feature level at the time when the facts were saved. */
-export function keptLevel(facts: Facts): number {
-  const kept = facts?.['level']
-  return typeof kept === 'number' ? kept : LEVEL_FIRST
-}
-
-/** True if the cluster required a password when the facts were saved. */
-export function keptPassword(facts: Facts): boolean {
-  return facts?.['wantsPassword'] === true
-}
-
-/** Returns whether the remaining nodes kept logs when this node left, or undefined if that was not stored. */
-export function keptLogs(facts: Facts): boolean | undefined {
-  const kept = facts?.['hasLogs']
-  return typeof kept === 'boolean' ? kept : undefined
-}
-
-/** Returns the cluster's users at the time when the facts were saved. */
-export function keptUsers(facts: Facts): readonly StoredUser[] {
-  const kept = facts?.['users']
-  return isUserList(kept) ? kept : []
-}
-
-/** The settings of the node's last cluster, if it ended with this node. */
-export function keptSettings(facts: Facts): readonly StoredSetting[] {
-  const kept = facts?.['settings']
-  return isSettingList(kept) ? kept : []
-}
-
-/** Returns the stored record of members that were given up. */
-export function keptPast(facts: Facts): Past {
-  const {marks, givenUp} = facts ?? {}
-  return Array.isArray(marks) && Array.isArray(givenUp) ? {marks, givenUp} : NO_PAST
-}
-
-/** Returns the `--join` of the node's last start, or undefined if an older version of kv wrote the facts. */
-export function keptJoin(facts: Facts): readonly NodeAddress[] | undefined {
-  const kept = facts?.['join']
-  return Array.isArray(kept) ? (kept as NodeAddress[]) : undefined
-}
-
-/** Returns the creation flags of a cluster that ended with this node, after another node had created it. */
-export function keptCreation(facts: Facts): {readonly fsync?: FsyncMode; readonly spread?: Spread} {
-  return facts?.['creation'] ?? {}
-}
+export const NO_FACTS = parseFacts(null)
 
 /**
  * Called when the cluster has ended with this node. Stores its replica count, users, settings and need for a password,
@@ -114,30 +118,7 @@ export async function keepWishes(
 
 /** True if the cluster has ended with this node, and the node starts with the same `--join` as then. */
 export function wasLastNode(join: readonly NodeAddress[], {state, facts}: Stored): boolean {
-  return state === null && facts?.['creation'] !== undefined && !namesOthers(join, facts)
-}
-
-/** Returns the replica count of the node's last cluster if that ended with this node, otherwise the default. */
-export function keptReplicas(facts: Facts): number {
-  const kept = facts?.['replicas']
-  return typeof kept === 'number' ? kept : REPLICAS_DEFAULT
-}
-
-/** Returns this node's previous client address, or null if it was not stored. */
-export function keptPlace(facts: Facts): NodeAddress | null {
-  return (facts?.['at'] ?? null) as NodeAddress | null
-}
-
-/** Returns the stored client addresses of the other members. */
-export function keptAddresses(facts: Facts): readonly NodeAddress[] {
-  const kept = facts?.['rejoin']
-  return Array.isArray(kept) ? (kept as NodeAddress[]) : []
-}
-
-/** Returns the stored peer addresses of the other members. Empty if the node has left. */
-export function keptPeers(facts: Facts): readonly PeerAddress[] {
-  const kept = facts?.['peers']
-  return Array.isArray(kept) ? (kept as PeerAddress[]) : []
+  return state === null && facts.creation !== undefined && !namesOthers(join, facts)
 }
 
 /**
@@ -146,22 +127,17 @@ export function keptPeers(facts: Facts): readonly PeerAddress[] {
  */
 export function whomToAsk(join: readonly NodeAddress[], facts: Facts): readonly NodeAddress[] {
   if (namesOthers(join, facts)) return join
-  return [...join, ...keptAddresses(facts).filter((address) => !join.some((other) => isSame(address, other)))]
+  return [...join, ...facts.addresses.filter((address) => !join.some((other) => isSame(address, other)))]
 }
 
 /** True if `--join` is given, and none of its addresses is among the stored ones. */
 export function namesOthers(join: readonly NodeAddress[], facts: Facts): boolean {
-  const known = [...keptAddresses(facts), ...(keptJoin(facts) ?? [])]
+  const known = [...facts.addresses, ...(facts.join ?? [])]
   return join.length > 0 && !known.some((address) => join.some((other) => isSame(address, other)))
 }
 
 function isSame(a: NodeAddress, b: NodeAddress): boolean {
   return a.host === b.host && a.port === b.port
-}
-
-/** True if the node handed all its buckets to other nodes and left the cluster. */
-export function hasLeft(facts: Facts): boolean {
-  return facts?.['peers'] instanceof Array && facts['peers'].length === 0 && keptAddresses(facts).length > 0
 }
 
 /**
@@ -200,7 +176,7 @@ function startFacts({host, port, standalonePort, sentinelPort, isVoterOnly, log}
 
 /** Returns the address together with the stored details of the member at that address, if there are any. */
 export function withKeptFacts({host, port}: NodeAddress, facts: Facts): NodeAddress {
-  return keptAddresses(facts).find((kept) => isSame(kept, {host, port})) ?? {host, port}
+  return facts.addresses.find((kept) => isSame(kept, {host, port})) ?? {host, port}
 }
 
 /** Saves the facts whenever they have changed. */

@@ -1,5 +1,5 @@
 /** Finds the cluster of a node that is not admitted, at the addresses in `--join` and those that the node remembers. */
-import {hasLeft, keptJoin, keptPeers, namesOthers, type Stored} from './cluster-facts.ts'
+import {namesOthers, type Stored} from './cluster-facts.ts'
 import {askOthers, findPeers, replacedCluster, type Asker, type NoneFound} from './find-peers.ts'
 import {askWhileSlow} from './slow-seed.ts'
 import type {Address} from '../../base/address.ts'
@@ -61,8 +61,8 @@ export class ClusterSearch {
     const {stored, join} = this.#host.seeker()
     const {state, facts} = stored
     if (state === null || join.length === 0) return state !== null
-    if (!hasLeft(facts)) return !isElsewhere
-    return hint === '' && (keptJoin(facts) === undefined || !namesOthers(join, facts))
+    if (!facts.hasLeft) return !isElsewhere
+    return hint === '' && (facts.join === undefined || !namesOthers(join, facts))
   }
 
   /**
@@ -86,7 +86,7 @@ export class ClusterSearch {
   async ask(reported: readonly PeerAddress[] = []): Promise<NoneFound | null> {
     const host = this.#host
     const {cluster, clusterId, stored, asker, join, rejoin} = host.seeker()
-    const isFree = hasLeft(stored.facts)
+    const isFree = stored.facts.hasLeft
     this.#soughtAt = Number.POSITIVE_INFINITY
     const found = await findPeers(rejoin, {...asker, isFree, clusterId: isFree ? '' : clusterId})
     if ('peers' in found && !(await this.#passes(host.upgrade.checkSeed(found)))) return null
@@ -123,6 +123,6 @@ export class ClusterSearch {
 
   get #knownPeers(): readonly PeerAddress[] {
     const {stored, peers} = this.#host.seeker()
-    return peers.length === 0 ? keptPeers(stored.facts) : peers
+    return peers.length === 0 ? stored.facts.peers : peers
   }
 }

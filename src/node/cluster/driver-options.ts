@@ -9,7 +9,7 @@ import {KvError} from '../../errors.ts'
 import {MemoryRaftStore} from '../raft-store/memory-store.ts'
 import {nodeRaftFileSystem, RaftStore} from '../raft-store/raft-store.ts'
 import {clockOf, type NodeClock} from './node-clock.ts'
-import {hasLeft, keptLevel, keptLogs, type Stored} from './cluster-facts.ts'
+import {NO_FACTS, parseFacts, type Stored} from './cluster-facts.ts'
 import {PasswordGuard} from '../security/password-guard.ts'
 import type {DataDir} from '../lifecycle/data-dir.ts'
 import type {DataLog} from '../journal/data-log.ts'
@@ -80,19 +80,24 @@ export function requireData({isVoterOnly, dataLog}: ClusterDriverOptions): void 
  * cluster's feature level is higher than this version of kv supports.
  */
 export async function openStore(dataDir: DataDir | null): Promise<Stored> {
-  if (dataDir === null) return {storage: new MemoryRaftStore(), state: null, facts: null}
-  const {store, state, facts} = await RaftStore.open(dataDir.path, nodeRaftFileSystem, {
+  if (dataDir === null) return {storage: new MemoryRaftStore(), state: null, facts: NO_FACTS}
+  const {
+    store,
+    state,
+    facts: stored,
+  } = await RaftStore.open(dataDir.path, nodeRaftFileSystem, {
     confirm: () => dataDir.confirm(),
     wiping: () => dataDir.noteMember(false),
   })
-  const level = keptLevel(facts)
+  const facts = parseFacts(stored)
+  const {level} = facts
   if (level > FEATURE_LEVEL) {
     await store.close()
     throw new KvError('E_LEVEL', tooOld(FEATURE_LEVEL, level), 'nothing was changed in its data dir')
   }
   await dataDir.noteMember(true)
   // Older versions did not store whether the cluster kept logs, so fall back to checking for a journal folder.
-  const isBound = hasLeft(facts) && (keptLogs(facts) ?? existsSync(join(dataDir.path, LOG_FOLDER)))
+  const isBound = facts.hasLeft && (facts.hasLogs ?? existsSync(join(dataDir.path, LOG_FOLDER)))
   return {storage: store, state, facts, isBound}
 }
 

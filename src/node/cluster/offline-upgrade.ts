@@ -25,7 +25,7 @@ import {replyText} from '../../client/protocol/reply.ts'
 import {parseEntry} from '../../core/cluster/map/entry.ts'
 import {KvError} from '../../errors.ts'
 import {askNode, type NodeAccess} from './ask-node.ts'
-import {keptClusterId, keptLevel, keptPeers, type Stored} from './cluster-facts.ts'
+import type {Stored} from './cluster-facts.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {RaftEntry, RaftWrite} from '../../core/cluster/consensus/types.ts'
 import type {Answer} from './find-peers.ts'
@@ -68,7 +68,7 @@ export class OfflineUpgrade {
     if (cluster?.isAdmitted) return cluster.map.level
     if (this.#hasBegun) return FEATURE_LEVEL
     const reported = this.#isReportedCurrent ? LEVEL_OLDEST : LEVEL_FIRST
-    return Math.max(cluster?.map.level ?? LEVEL_FIRST, keptLevel(this.#host.stored().facts), reported)
+    return Math.max(cluster?.map.level ?? LEVEL_FIRST, this.#host.stored().facts.level, reported)
   }
 
   /** False if the cluster may still need the offline upgrade. */
@@ -86,7 +86,7 @@ export class OfflineUpgrade {
     const {facts} = this.#host.stored()
     // A node without a leader has an empty map, which names no cluster.
     const isOurs = ({clusterId, self}: Answer): boolean =>
-      clusterId === '' ? keptPeers(facts).some(({id}) => id === self) : clusterId === keptClusterId(facts)
+      clusterId === '' ? facts.peers.some(({id}) => id === self) : clusterId === facts.clusterId
     const reports = await Promise.all(answers.filter(isOurs).map((answer) => this.#reportOf(answer)))
     if (reports.some(({level}) => level >= LEVEL_OLDEST)) return void (this.#isReportedCurrent = true)
     const older = reports.filter(({answer, isServingOld}) => isServingOld || (isOlder(answer) && !this.isCurrent))
@@ -95,7 +95,7 @@ export class OfflineUpgrade {
 
   /** Checks the answer of the node through which this node is about to enter a cluster. Errors: E_LEVEL. */
   async checkSeed(answer: Answer): Promise<void> {
-    if (answer.clusterId === keptClusterId(this.#host.stored().facts)) return this.checkMembers([answer])
+    if (answer.clusterId === this.#host.stored().facts.clusterId) return this.checkMembers([answer])
     const report = await this.#reportOf(answer)
     this.#isReportedCurrent = report.level >= LEVEL_OLDEST
     if (!this.#isReportedCurrent && isOlder(answer) && answer.isAdmitted) throw tooOldToJoin(report)
@@ -114,7 +114,7 @@ export class OfflineUpgrade {
     if (!this.isCurrent && entries.some(isOfUpgrade)) {
       const {storage, facts} = this.#host.stored()
       this.#hasBegun = true
-      this.#held = storage.saveFacts({...facts, clusterId: keptClusterId(facts), level: FEATURE_LEVEL})
+      this.#held = storage.saveFacts({...facts.asStored, clusterId: facts.clusterId, level: FEATURE_LEVEL})
     }
     if (this.#held === null) return store()
     const held = (this.#held = this.#held.then(store))

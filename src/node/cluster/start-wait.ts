@@ -1,7 +1,6 @@
 /** Tells an operator which nodes this one waits for, and why. */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {WAITS_FOR_CLUSTER} from '../../constants.ts'
-import {hasLeft, keptAddresses} from './cluster-facts.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {NodeLog} from '../log.ts'
 import type {Seeker} from './cluster-search.ts'
@@ -55,8 +54,8 @@ export function waitReason({cluster, stored, rejoin}: Seeker, silent: readonly A
   const missing = silent ?? rejoin
   if (cluster?.raft.leader || missing.length === 0 || stored.state === null)
     return 'the leader has not admitted this node yet'
-  const why = hasLeft(stored.facts)
-    ? `this node handed its data to ${listed(keptAddresses(stored.facts))} when it stopped`
+  const why = stored.facts.hasLeft
+    ? `this node handed its data to ${listed(stored.facts.addresses)} when it stopped`
     : 'more than half of the voters must run'
   return `${why}. Start ${listed(missing)} as before`
 }

@@ -3,6 +3,7 @@
  * options; what needs the engine is checked and applied here. A node does that before it takes a port or loads data, so
  * a mistake leaves nothing half applied.
  */
+import {NO_FACTS} from '../cluster/cluster-facts.ts'
 import {mainName} from '../../protocol/settings.ts'
 import {FIXED} from '../../core/commands/server/config/config-fixed.ts'
 import {LIVE} from '../../core/commands/server/config/config-live.ts'
@@ -50,7 +51,7 @@ export function checkOptions(options: NodeOptions): void {
   const parts = {engine, clock: clockOf(engine, new Set()), certificates} as ServerParts
   const server = new ClientServer(parts, options, SILENT_LOG)
   host.connect({server, saver: null} as HostParts)
-  beginUsers(engine, options, {facts: null, state: null}, SILENT_LOG)
+  beginUsers(engine, options, {facts: NO_FACTS, state: null}, SILENT_LOG)
   applyConfiguration(engine, options)
 }
 

@@ -21,7 +21,7 @@ import {KvError} from '../../errors.ts'
 import {describeErrno, errnoCode, replaceFile, makeFolder} from '../../disk/durable-file.ts'
 import {FolderInUse, lockFolder, type FolderLock, type FolderLost} from '../../disk/folder-lock.ts'
 import {SILENT_LOG, type NodeLog} from '../log.ts'
-import {keptAddresses, keptClusterId, keptUsers, type Facts} from '../cluster/cluster-facts.ts'
+import {parseFacts, type StoredFacts} from '../cluster/cluster-facts.ts'
 import {readFrameFile} from '../raft-store/load.ts'
 import type {NodeId} from '../../base/brand.ts'
 
@@ -40,11 +40,11 @@ export interface NodePast {
 
 /** Describes the cluster of the node that last used this data dir. Does not lock the folder. */
 export async function pastOf(path: string): Promise<NodePast> {
-  const facts = (await readFrameFile(join(path, RAFT, 'facts')).catch(() => null)) as Facts
+  const facts = parseFacts((await readFrameFile(join(path, RAFT, 'facts')).catch(() => null)) as StoredFacts)
   return {
-    hasCluster: keptClusterId(facts) !== '',
-    hasUsers: keptUsers(facts).length > 0,
-    otherCount: keptAddresses(facts).length,
+    hasCluster: facts.clusterId !== '',
+    hasUsers: facts.users.length > 0,
+    otherCount: facts.addresses.length,
   }
 }
 

@@ -45,10 +45,10 @@ export function controlOf(
   engine: Engine,
   shutdown: Shutdown,
   admin: Admin | null,
-  driver: Pick<NodeStatus, 'waitReason'>,
+  membership: Pick<NodeStatus, 'waitReason'>,
 ): NodeControl {
   return {
-    status: () => ({...statusOf(engine), waitReason: driver.waitReason}),
+    status: () => ({...statusOf(engine), waitReason: membership.waitReason}),
     admin: (path, query) => admin?.routes[path]?.(new URLSearchParams(query)) ?? null,
     password: () => engine.users.nodePassword,
     limitMemory: (bytes) => engine.settings.setStartValue('maxmemory', String(bytes)),

@@ -11,7 +11,7 @@ import {nodeFileSystem, replaceFile} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 import {savefileExists} from '../../savefile/savefile.ts'
 import {openStore} from '../cluster/driver-options.ts'
-import type {Facts} from '../cluster/cluster-facts.ts'
+import type {StoredFacts} from '../cluster/cluster-facts.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
 import type {RaftStoreFacts} from '../raft-store/raft-store.ts'
@@ -23,7 +23,7 @@ interface Unfinished {
   /** The `--load` or `--save-file` flag that supplied the data, with its paths. */
   readonly flag: string
   /** The facts that the data dir had before the load, such as the need for a password. */
-  readonly facts: Facts
+  readonly facts: StoredFacts
 }
 
 export function hasUnfinishedLoad(dataDir: string): boolean {
@@ -31,7 +31,11 @@ export function hasUnfinishedLoad(dataDir: string): boolean {
 }
 
 /** Writes `loading.json`. Call it before the cluster is created. Errors: the disk's. */
-export async function noteLoadBegins(dataDir: DataDir, {load, saveFile}: NodeOptions, facts: Facts): Promise<void> {
+export async function noteLoadBegins(
+  dataDir: DataDir,
+  {load, saveFile}: NodeOptions,
+  facts: StoredFacts,
+): Promise<void> {
   const flag = load ? `--load ${load.join(' ')}` : `--save-file ${saveFile}`
   await replaceFile(join(dataDir.path, FILE), Buffer.from(`${JSON.stringify({flag, facts} satisfies Unfinished)}\n`))
 }

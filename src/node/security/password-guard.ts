@@ -4,7 +4,7 @@
  * then.
  */
 import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
-import {keptPassword, type Facts} from '../cluster/cluster-facts.ts'
+import type {Facts} from '../cluster/cluster-facts.ts'
 import {notLetIn} from '../cluster/find-peers.ts'
 import type {ClusterEvent} from '../../core/cluster/cluster-host.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
@@ -14,7 +14,7 @@ import type {Cluster} from '../../core/cluster/cluster.ts'
  * dropped that requirement since.
  */
 export function lacksPassword(facts: Facts, password = ''): boolean {
-  return keptPassword(facts) && password === ''
+  return facts.wantsPassword && password === ''
 }
 
 export class PasswordGuard {

@@ -1,7 +1,7 @@
 /** The users and permissions of a starting node, until it gets them from its cluster. */
 import {RESCUE_USER} from '../../base/user-names.ts'
 import {nodeProofOf} from '../cluster/ask-node.ts'
-import {hasLeft, keptUsers, type Stored} from '../cluster/cluster-facts.ts'
+import type {Stored} from '../cluster/cluster-facts.ts'
 import {savefileHeader} from '../../savefile/savefile.ts'
 import {requireUsers} from './users-file.ts'
 import {UsersFileEdits} from './users-file-edits.ts'
@@ -37,10 +37,10 @@ export function beginUsers(
   users.nodeProof = nodeProofOf(options)
   users.trustsCertificates = options.secret === undefined
   const ofFile = host.usersFile ? requireUsers(host.usersFile, table, options.configuration) : []
-  const kept = keptUsers(facts)
+  const kept = facts.users
   users.follow(kept.length > 0 ? kept : ofFile, null)
   const edits = new UsersFileEdits(engine, options.dataDir, log)
-  if (host.usersFile) edits.begin(ofFile, kept.length === 0 && state !== null && !hasLeft(facts))
+  if (host.usersFile) edits.begin(ofFile, kept.length === 0 && state !== null && !facts.hasLeft)
   if (options.rescuePassword !== undefined) allowRescue(engine, options.rescuePassword, log)
   else if (!hasAdmin(users.stored, table)) log.warn({}, NO_ADMIN)
   return edits

@@ -3,6 +3,7 @@ import {createServer, type AddressInfo} from 'node:net'
 import {expect, onTestFinished, test, vi} from 'vitest'
 import {FEATURE_LEVEL} from '../../../src/base/feature-level.ts'
 import {ClusterSearch, type Seeker} from '../../../src/node/cluster/cluster-search.ts'
+import {NO_FACTS} from '../../../src/node/cluster/cluster-facts.ts'
 import {OfflineUpgrade} from '../../../src/node/cluster/offline-upgrade.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import type {Address} from '../../../src/base/address.ts'
@@ -36,7 +37,7 @@ test('an admitted peer is dialled at its new port, although the first node to an
   const seeker = {
     cluster: {isAdmitted: false},
     clusterId: CLUSTER_ID,
-    stored: {state: null, facts: null},
+    stored: {state: null, facts: NO_FACTS},
     asker: {id: 'asker', host: HOST, port: 1, listensOn: HOST, access},
     join: [],
     rejoin,

@@ -2,6 +2,7 @@
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
 import {FEATURE_LEVEL, LEVEL_OLDEST, makeIncarnation} from '../../../src/base/feature-level.ts'
+import {parseFacts} from '../../../src/node/cluster/cluster-facts.ts'
 import {OfflineUpgrade} from '../../../src/node/cluster/offline-upgrade.ts'
 import {judgeHello} from '../../../src/node/peer/peer-hello.ts'
 import type {NodeAccess} from '../../../src/node/cluster/ask-node.ts'
@@ -14,7 +15,11 @@ function nodeAt(level: number) {
   const steps: unknown[] = []
   const saving = Promise.withResolvers<void>()
   const saveFacts: RaftStorage['saveFacts'] = (facts) => (steps.push(facts), saving.promise)
-  const stored = {storage: {saveFacts} as RaftStorage, state: null, facts: {clusterId: 'c', level, peers: []}}
+  const stored = {
+    storage: {saveFacts} as RaftStorage,
+    state: null,
+    facts: parseFacts({clusterId: 'c', level, peers: []}),
+  }
   const upgrade = new OfflineUpgrade({cluster: () => null, stored: () => stored, access: () => ({}) as NodeAccess})
   const write = (id: number, entry: object): void => {
     const entries = [{index: id, term: 1, kind: 'data', data: JSON.stringify(entry)} as const]
