@@ -14,6 +14,13 @@ const SLOTS = 8192
 const LATE_SLOT = SLOTS
 /** Set while the node is in the late list. This bit shares the flags byte of node.ts. */
 const FLAG_LATE = 32
+/** A postponed node is offered again after this time. */
+const POSTPONE_MS = 100
+/**
+ * The share of a step that the late list may use. A replica's expired keys wait there for their master's deletes. If
+ * they kept a node from its own keys, two nodes that replicate each other would wait for ever.
+ */
+const LATE_SHARE = 0.5
 
 export class ExpiryWheel {
   readonly #memory: Memory
@@ -37,6 +44,8 @@ export class ExpiryWheel {
   #lateDueAt = NO_EXPIRY
   #lateRestDueAt = NO_EXPIRY
   #size = 0
+  /** The time of the last `advance`. */
+  #now = 0
   /** True if the last `advance` ran out of budget before it had visited all due nodes. */
   isBehind = false
 
@@ -57,15 +66,13 @@ export class ExpiryWheel {
     // A slot that `advance` is halfway through counts as passed: the walk would miss a node added at the list's head.
     const isPassed = tick < this.#position || (tick === this.#position && this.#cursor !== 0)
     if (tick === this.#position) this.#slotDueAt = Math.min(this.#slotDueAt, expireAt(memory, node))
+    if (isPassed) this.#noteLate(expireAt(memory, node))
     this.#linkAt(node, isPassed ? LATE_SLOT : tick % SLOTS)
   }
 
   #linkAt(node: number, slot: number): void {
     const memory = this.#memory
-    if (slot === LATE_SLOT) {
-      setFlags(memory, node, nodeFlags(memory, node) | FLAG_LATE)
-      this.#noteLate(expireAt(memory, node))
-    }
+    if (slot === LATE_SLOT) setFlags(memory, node, nodeFlags(memory, node) | FLAG_LATE)
     const head = this.#heads[slot]!
     setWord(memory, node, WORD_WHEEL_PREVIOUS, 0)
     setWord(memory, node, WORD_WHEEL_NEXT, head)
@@ -94,11 +101,10 @@ export class ExpiryWheel {
 
   /** Keeps a due node that cannot be removed yet in the late list, so that later calls of `advance` offer it again. */
   postpone(node: number): void {
-    const at = expireAt(this.#memory, node)
-    if ((nodeFlags(this.#memory, node) & FLAG_LATE) === 0) {
-      this.unlink(node)
-      this.#linkAt(node, LATE_SLOT)
-    } else this.#noteLate(at)
+    this.#noteLate(this.#now + POSTPONE_MS)
+    if ((nodeFlags(this.#memory, node) & FLAG_LATE) !== 0) return
+    this.unlink(node)
+    this.#linkAt(node, LATE_SLOT)
   }
 
   /** Updates the links after a node has moved from `old` to `node`. Its contents must already be copied. */
@@ -120,13 +126,21 @@ export class ExpiryWheel {
    * of the wheel.
    */
   advance(now: number, budget: number, due: (node: number) => void): number {
+    this.#now = now
+    const lateBudget = LATE_SHARE * budget
+    const left = this.#visitSlots(now, budget - lateBudget + this.#visitLate(now, lateBudget, due), due)
+    this.isBehind ||= this.#lateCursor !== 0 || now >= this.#lateDueAt
+    return left
+  }
+
+  #visitSlots(now: number, budget: number, due: (node: number) => void): number {
     this.isBehind = true
-    let left = this.#visitLate(now, budget, due)
+    let left = budget
     const last = Math.floor(now / SLOT_MS)
     if (this.#size === 0) {
       if (this.#position < last) this.#moveTo(last)
       this.isBehind = false
-      return left
+      return Math.max(left, 0)
     }
     if (this.#position < last - SLOTS) this.#moveTo(last - SLOTS)
     while (left > 0) {

@@ -160,3 +160,30 @@ test('wheel: samples give live nodes, the soonest first from where it stands', (
     return true
   })
 })
+
+/** A replica has such nodes until its master's deletes arrive. */
+function withPostponed(count: number) {
+  const model = new Wheel()
+  const stuck = new Set(Array.from({length: count}, () => model.add(START + 1)))
+  model.now += 2_000
+  const step = (): number =>
+    model.wheel.advance(model.now, 100, (node) => (stuck.has(node) ? model.wheel.postpone(node) : model.remove(node)))
+  return {model, stuck, step}
+}
+
+test('the wheel comes to rest although more nodes are postponed than a step can visit, and offers them later', () => {
+  const {model, stuck, step} = withPostponed(1_000)
+  for (let i = 0; i < 30; i++) step()
+  expect(model.wheel.isBehind).toBe(false)
+  stuck.clear()
+  model.now += 100
+  model.settle(100)
+  expect(model.live.size).toBe(0)
+})
+
+test('postponed nodes do not keep the others from expiring, however long a walk over them takes', () => {
+  const {model, stuck, step} = withPostponed(1_000)
+  for (let i = 0; i < 100; i++) model.add(model.now + 1)
+  for (let i = 0; i < 30; i++, model.now += 100) step()
+  expect(model.live.size).toBe(stuck.size)
+})
