@@ -17,12 +17,15 @@ export default class Chaos extends BaseCommand {
     the end it heals all faults, reads everything back and compares it, replays the data log, and restarts from the
     savefile.
 
+    The tester first measures this machine, and chooses a number of nodes, clients, keys and operations that fits it.
+    A flag overrides that choice.
+
     Each kind of fault takes about 10 s. A run that is too short for all of them uses the most effective ones, and
     lists the skipped ones when it starts.
 
     The verdict is pass (exit code 0), violation (8) or inconclusive (3; "void" in JSON), which means that too little
-    happened to prove anything, or that the machine was overloaded. Ctrl-C heals the faults, stops everything and still
-    writes the report. The evidence of a violation is kept in the report folder.
+    happened to prove anything. A fault is repeated if the machine was overloaded during it. Ctrl-C heals the faults,
+    stops everything and still writes the report. The evidence of a violation is kept in the report folder.
 
     You can pause a long run with --pause-after, or with Ctrl-C if the run is planned for more than 10 minutes.
     --resume continues it with the same nodes and data, and gives one verdict for the whole run.
@@ -55,7 +58,11 @@ export default class Chaos extends BaseCommand {
     }),
     minutes: Flags.string({helpValue: 'number', description: 'How long.'}),
     seconds: Flags.string({helpValue: 'number', description: 'How long.'}),
-    nodes: wholeNumber({default: 5, min: 1, max: 20, description: 'Initial number of data nodes.'}),
+    nodes: wholeNumber({
+      min: 1,
+      max: 20,
+      description: 'Initial number of data nodes. Default: 3 to 5, by the machine.',
+    }),
     replicas: wholeNumber({default: 1, min: 0, max: 4, description: 'Replicas per bucket.'}),
     'log-node': Flags.boolean({
       default: false,
@@ -77,19 +84,25 @@ export default class Chaos extends BaseCommand {
       options: ['always', 'everysec', 'no'] as const,
       description: 'The fsync mode. Default: everysec, or all modes with --driver sim.',
     })(),
-    keys: Flags.string({default: '2k', helpValue: 'number', description: 'Total number of keys, of all kinds.'}),
+    keys: Flags.string({
+      helpValue: 'number',
+      description: 'Total number of keys, of all kinds. Default: up to 2k, by the machine.',
+    }),
     work: Flags.string({
       helpValue: 'kinds',
       description: 'Comma-separated workloads: queue, stream, message, json, search, score, register ... Default: all.',
     }),
     clients: wholeNumber({
       char: 'c',
-      default: 100,
       min: 1,
       max: 1_000,
-      description: 'Clients, each with one operation at a time.',
+      description: 'Clients, each with one operation at a time. Default: up to 100, by the machine.',
     }),
-    rate: Flags.string({default: '2k', helpValue: 'number', description: 'Total operations per second.'}),
+    rate: Flags.string({
+      helpValue: 'number',
+      description:
+        'Total operations per second. Default: up to 2k, by the machine, and less while nodes start or copy.',
+    }),
     'value-size': Flags.string({default: '64', helpValue: 'size', description: 'Value size in bytes.'}),
     long: Flags.boolean({description: 'Add long scripts, long transactions and 5 MB values to the work.'}),
     faults: Flags.string({
@@ -147,13 +160,14 @@ export default class Chaos extends BaseCommand {
     const {flags, raw} = await this.parse(Chaos)
     outliveReader()
     // The tester brings the client, the checker and the simulator, which no other command should load.
-    const {planChaos, planResumed, runChaos} = await import('../src/verify/chaos/main.ts')
+    const {measureCores, planChaos, planResumed, runChaos} = await import('../src/verify/chaos/main.ts')
     const {plant: plants = [], resume, ...rest} = flags
     const all = {...rest, plants}
     const typed = raw.flatMap((token) => (token.type === 'flag' ? token.flag.replace(/^plant$/, 'plants') : []))
     const given = Object.fromEntries(Object.entries(all).filter(([name]) => typed.includes(name)))
-    const {version} = this.config
-    const plan = resume === undefined ? planChaos(all, version) : planResumed(resume, given, version)
+    const startsNodes = all.driver !== 'sim' && all.attach === undefined
+    const around = {kvVersion: this.config.version, cores: startsNodes ? await measureCores() : undefined}
+    const plan = resume === undefined ? planChaos(all, around) : planResumed(resume, given, around)
     const {lines, json, exitCode} = await runChaos(plan, this.errorStyle)
     for (const line of lines) this.print(line)
     this.setExit(exitCode as (typeof EXIT)[keyof typeof EXIT])

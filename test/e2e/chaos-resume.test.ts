@@ -12,7 +12,6 @@ import {startChild, type Child} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
-import {slowedClocks} from './support/slowed-clocks.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 import type {SavedRun} from '../../src/verify/chaos/sittings/saved-run.ts'
 
@@ -22,10 +21,6 @@ let paused: string
 
 function chaos(...flags: string[]): Child {
   return startChild(join(REPO_ROOT, 'bin/kv'), ['chaos', ...flags])
-}
-
-function slowedChaos(...flags: string[]): Child {
-  return startChild(join(REPO_ROOT, 'bin/kv'), ['chaos', ...flags], {env: slowedClocks()})
 }
 
 function recordIn(folder: string): RunRecord {
@@ -47,14 +42,14 @@ function editSaved(folder: string, change: (saved: SavedRun) => Partial<SavedRun
 }
 
 async function resumeUntilRunning(folder: string): Promise<Child> {
-  const child = slowedChaos('--resume', folder)
+  const child = chaos('--resume', folder)
   await waitFor('the clients work', () => child.stderr().includes(' running'), {timeoutMs: 90_000})
   return child
 }
 
 beforeAll(async () => {
   paused = join(tempDir('chaos').path, 'report')
-  const child = slowedChaos(...RUN, '--report', paused, '--pause-after', '5s')
+  const child = chaos(...RUN, '--report', paused, '--pause-after', '5s')
   expect(await child.exited, child.stdout()).toBe(3)
   expect(child.stdout()).toMatch(/^PAUSED: no verdict yet/m)
   expect(child.stdout()).toContain(`chaos --resume ${paused}`)
@@ -75,7 +70,7 @@ test('sittings that end by time, by a kill and by Ctrl-C give one verdict, witho
     reasons: [expect.stringMatching(/^the run is paused after .* of 30 s$/)],
   })
 
-  const last = slowedChaos('--resume', folder, '--nodes', '3')
+  const last = chaos('--resume', folder, '--nodes', '3')
   expect(await last.exited, last.stdout()).toBe(0)
   const {verdict, sittings, totals, checks, samples, usage} = recordIn(folder)
   expect(verdict).toBe('pass')

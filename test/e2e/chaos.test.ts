@@ -12,10 +12,9 @@ import {startChild, type Child} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {sleep, waitFor, within} from '../support/wait.ts'
-import {slowedClocks} from './support/slowed-clocks.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
-/** For runs that are not about what load does: the default keeps two cores busy. */
+/** For runs that are not about what load does. */
 const LIGHT = ['--clients', '20', '--rate', '400', '--keys', '300']
 
 interface Run {
@@ -25,10 +24,6 @@ interface Run {
 
 function startChaos(...flags: readonly string[]): Run {
   return startChaosIn({}, ...flags)
-}
-
-function startSlowed(env: Readonly<Record<string, string>>, ...flags: readonly string[]): Run {
-  return startChaosIn({...env, ...slowedClocks()}, ...flags)
 }
 
 function startChaosIn(env: Readonly<Record<string, string>>, ...flags: readonly string[]): Run {
@@ -54,18 +49,7 @@ async function expectPass(run: Run): Promise<void> {
 
 test('a right cluster passes, and all that is looked at is in order', {timeout: 600_000}, async () => {
   const faults = ['kill', 'stop', 'pause', 'partition', 'move', 'log-kill']
-  const run = startSlowed(
-    {},
-    '--seconds',
-    '25',
-    '--every',
-    '3s',
-    '--log-node',
-    '--nodes',
-    '4',
-    '--faults',
-    faults.join(','),
-  )
+  const run = startChaos('--seconds', '25', '--every', '3s', '--log-node', '--nodes', '4', '--faults', faults.join(','))
   await expectPass(run)
   const record = recordOf(run)
   expect(record).toMatchObject({verdict: 'pass', reasons: [], system: 'kv'})
@@ -78,17 +62,7 @@ test('a right cluster passes, and all that is looked at is in order', {timeout: 
 
 test('clients that know no cluster pass while the masters of their databases are killed and cut off', async () => {
   const load = ['--nodes', '3', ...LIGHT]
-  const run = startSlowed(
-    {},
-    '--standalone',
-    '--seconds',
-    '10',
-    '--every',
-    '3s',
-    '--faults',
-    'kill,move,partition',
-    ...load,
-  )
+  const run = startChaos('--standalone', '--seconds', '10', '--every', '3s', '--faults', 'kill,move,partition', ...load)
   await expectPass(run)
   expect(recordOf(run).command).toContain('--standalone')
   expect(run.child.stdout()).toMatch(/ok +no client gets a MOVED or CROSSSLOT error/)
@@ -96,7 +70,7 @@ test('clients that know no cluster pass while the masters of their databases are
 
 test('clients of a proxy see no error while nodes are killed and cut off', async () => {
   const faults = ['--faults', 'kill,bounce,isolate-leader', '--every', '5s']
-  const run = startSlowed({}, '--proxy', '--seconds', '20', '--nodes', '3', ...faults, ...LIGHT)
+  const run = startChaos('--proxy', '--seconds', '20', '--nodes', '3', ...faults, ...LIGHT)
   await expectPass(run)
   expect(run.child.stdout()).toMatch(/ok +the tester's faults explain every error/)
   expect(run.child.stdout()).toMatch(/ok +subscribers get only published messages/)
@@ -106,7 +80,7 @@ test('a machine whose wall clock is set forward again and again is no violation:
   // In every process of the run: 200 ms each 2 s.
   const source = 'const now = Date.now; Date.now = () => now() + 200 * Math.floor((now() % 1e7) / 2e3)'
   const env = {NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(source)}`}
-  const run = startSlowed(env, '--seconds', '20', '--every', '5s', '--nodes', '3', '--faults', 'pause', ...LIGHT)
+  const run = startChaosIn(env, '--seconds', '20', '--every', '5s', '--nodes', '3', '--faults', 'pause', ...LIGHT)
   await expectPass(run)
   // The machine's own clock may be slewed meanwhile: by 10 ms between two steps was seen.
   const steps = recordOf(run).events.map(({text}) =>
@@ -123,7 +97,19 @@ describe('a planted bug is found within two minutes:', () => {
     ['serve-after-handoff', 'move,join', ['--keys', '200', '--work', 'register,counter']],
   ])('%s', async (plant, faults, work) => {
     const hunt = ['--plant', plant, '--faults', faults, ...work]
-    const run = startChaos('--minutes', '2', '--every', '2s', '--nodes', '4', ...hunt)
+    const run = startChaos(
+      '--minutes',
+      '2',
+      '--every',
+      '2s',
+      '--nodes',
+      '4',
+      '--rate',
+      '2k',
+      '--clients',
+      '100',
+      ...hunt,
+    )
     expect(await run.child.exited, run.child.stdout()).toBe(8)
     const {verdict, findings, evidence} = recordOf(run)
     expect(verdict).toBe('violation')
@@ -131,6 +117,12 @@ describe('a planted bug is found within two minutes:', () => {
     expect(evidence).toMatchObject({values: expect.any(Object), lastFaults: expect.any(Array)})
     expect(run.child.stdout()).toMatch(/^Repeat: .*--seed 7.*--plant /m)
   })
+})
+
+test('a replica that kv drops without a reason is a violation', async () => {
+  const run = startChaos('--plant', 'drop-replica', '--seconds', '30', '--nodes', '3', '--faults', 'none')
+  expect(await run.child.exited, run.child.stdout()).toBe(8)
+  expect(run.child.stdout()).toMatch(/WRONG .*the cluster map no longer has the copy on n\d/)
 })
 
 /** The token of the run's processes, as its files of pids have it. */
@@ -203,7 +195,7 @@ describe('nothing survives it', () => {
   })
 
   test('when nobody reads what it says: it goes on to its end', async () => {
-    const run = startSlowed({}, '--seconds', '12', '--every', '2s', '--nodes', '3', '--faults', 'kill', ...LIGHT)
+    const run = startChaos('--seconds', '12', '--every', '2s', '--nodes', '3', '--faults', 'kill', ...LIGHT)
     run.child.process.stdout!.destroy()
     run.child.process.stderr!.destroy()
     expect(await run.child.exited).toBe(0)

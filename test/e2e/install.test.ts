@@ -14,7 +14,6 @@ import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
-import {slowedClocks} from './support/slowed-clocks.ts'
 
 const INSTALL = ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel', 'error']
 const INSTALL_MS = 600_000
@@ -146,9 +145,9 @@ function testsOf(name: 'packed' | 'git', source: () => Promise<string>): void {
   })
 
   test('runs the tester', async () => {
-    const args = ['chaos', '--seconds', '20', '--seed', '1', '--nodes', '3', '--rate', '400']
-    const slowed = {cwd: folder, env: {KV_NODE: node, ...slowedClocks()}, timeoutMs: 280_000}
-    const {exit, stdout, stderr} = await run(join(folder, 'node_modules/.bin/kv'), args, slowed)
+    const args = ['chaos', '--seconds', '20', '--seed', '1']
+    const options = {cwd: folder, env: {KV_NODE: node}, timeoutMs: 280_000}
+    const {exit, stdout, stderr} = await run(join(folder, 'node_modules/.bin/kv'), args, options)
     expect([exit, stdout + stderr]).toEqual([0, expect.stringContaining('PASS')])
   })
 }

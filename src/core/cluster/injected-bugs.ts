@@ -57,6 +57,7 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
   'skip-agreement': 'a new master serves before the other copies agreed',
   'drop-tail': 'a copy acknowledges a change that it does not have, and becomes master without it',
   'early-shrink': 'a master stops counting a lagging replica before the map says so',
+  'drop-replica': 'now and then, a master gives up a replica that has not failed',
   'early-join': 'a replica counts at the end of its snapshot, before it has it',
   'copy-ignores-delete': 'a copy that is being made ignores deletes',
   'drop-record': 'a frame of records is lost now and then',
@@ -140,8 +141,27 @@ export function injectBugs(names: ReadonlySet<string>, cluster: BuggyCluster, en
     cluster.journal.renewsLate = names.has('renewal-drops')
   }
   cluster.fillsLost = names.has('lost-is-empty')
+  if (names.has('drop-replica')) dropReplicas(cluster)
   if (names.has('drop-record')) sets.dropEvery = 50
   if (names.has('forget-epoch')) replica.learn = () => true
+}
+
+const DROP_EVERY_MS = 20_000
+
+function dropReplicas(cluster: BuggyCluster): void {
+  const {master} = cluster
+  const tick = master.tick.bind(master)
+  let dueAt: number | undefined
+  master.tick = (now) => {
+    tick(now)
+    if (now < (dueAt ??= now + DROP_EVERY_MS)) return
+    dueAt = now + DROP_EVERY_MS
+    const {map, self} = cluster
+    const replica = map.members.find((member) => member !== null && member.id !== self.id)
+    for (let bucket = 0; replica && bucket < BUCKET_COUNT; bucket++)
+      if (master.masterEpoch[bucket] !== 0 && map.isInSync(bucket, replica.index))
+        master.proposals.want('out-of-sync', bucket, replica.index)
+  }
 }
 
 function applyFirstPartOnly(types: Types): void {

@@ -6,7 +6,9 @@ import type {Address} from '../../base/address.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {Access} from '../../client/connection/access.ts'
-import type {Moment, Period} from './outages/moments.ts'
+import type {Moment} from './outages/moments.ts'
+import type {Stalls} from './outages/stalls.ts'
+import type {Complaint} from './outages/trouble.ts'
 
 /** The faults that the tester can inject. docs/chaos.md describes them, and `FAULTS` in faults.ts lists their needs. */
 export type FaultKind =
@@ -63,6 +65,13 @@ export interface FaultRecord {
   readonly note: string
   /** Why the injection failed, or ''. A failed fault does not count as fired. */
   error: string
+  /** The clients had trouble during this fault that only a stall explains. The fault is then repeated. */
+  isInStall?: boolean
+}
+
+/** True if the fault took place, and the tester could judge its effects. */
+export function isProof({error, isInStall}: FaultRecord): boolean {
+  return error === '' && !isInStall
 }
 
 /** The position and content hash of one copy of a bucket. */
@@ -86,7 +95,9 @@ export interface Driver {
   readonly proxies?: readonly Place[]
   /** The tester's recent faults, and the periods of overload. Without this record no outage is judged. */
   readonly moments?: readonly Moment[]
-  readonly stalls?: readonly Period[]
+  readonly stalls?: Pick<Stalls, 'periods' | 'totalMs'>
+  /** Returns the copies that buckets have lost since the last call. */
+  takeDrops?(): readonly Complaint[]
   /** All faults so far, in order; those under way have no end yet. */
   readonly faults: readonly FaultRecord[]
   /** One sentence for each process that exited unexpectedly. Absent if the tester does not own the processes. */

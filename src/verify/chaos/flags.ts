@@ -7,17 +7,18 @@ export interface ChaosFlags extends AccessFlags {
   readonly hours?: string | undefined
   readonly minutes?: string | undefined
   readonly seconds?: string | undefined
-  readonly nodes: number
+  /** The tester chooses `nodes`, `keys`, `clients` and `rate` if they are not given. */
+  readonly nodes?: number | undefined
   readonly replicas: number
   readonly 'log-node': boolean
   readonly standalone?: boolean
   readonly spread?: boolean
   readonly proxy?: boolean
   readonly fsync?: FsyncMode | undefined
-  readonly keys: string
+  readonly keys?: string | undefined
   readonly work?: string | undefined
-  readonly clients: number
-  readonly rate: string
+  readonly clients?: number | undefined
+  readonly rate?: string | undefined
   readonly 'value-size': string
   readonly long?: boolean
   readonly faults: string

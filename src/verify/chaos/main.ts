@@ -10,7 +10,7 @@ import {formatCount} from '../../tools/text/units.ts'
 import {untilInterrupted} from '../../tools/cluster/wait.ts'
 import {EXIT} from '../../errors.ts'
 import {INJECTED_BUGS} from '../../core/cluster/injected-bugs.ts'
-import {conclusionLines, leftOutLines} from './report/conclusion.ts'
+import {conclusionLines, leftOutLines, sizeLines} from './report/conclusion.ts'
 import {createDriver} from './drivers/create.ts'
 import {requireInjectedBugs, type ChaosPlan} from './plan.ts'
 import {Screen} from './report/screen.ts'
@@ -20,6 +20,7 @@ import {simRecord} from './simulated/sim-record.ts'
 import type {WrittenReport} from './report/write-report.ts'
 import type {RunRecord} from './run-record.ts'
 
+export {measureCores} from './machine.ts'
 export {planChaos, planResumed} from './plan.ts'
 
 export interface ChaosOutcome {
@@ -44,7 +45,8 @@ export async function runChaos(plan: ChaosPlan, style: ChalkInstance): Promise<C
 async function runProcesses(plan: ChaosPlan, style: ChalkInstance): Promise<SessionOutcome> {
   const {target, ...session} = plan
   if (target.kind === 'sim') throw new Error('not processes')
-  for (const line of leftOutLines(plan.settings)) process.stderr.write(`${line}\n`)
+  const size = plan.cores === undefined ? [] : sizeLines(plan.cores, plan.settings)
+  for (const line of [...size, ...leftOutLines(plan.settings)]) process.stderr.write(`${line}\n`)
   let screen: Screen | undefined
   return runSession(
     {...session, makeDriver: (options, hotBuckets) => createDriver(target.kind, {...options, hotBuckets, ...target})},

@@ -15,6 +15,7 @@ import {REDIS_FAULTS} from './drivers/redis/redis-driver.ts'
 import {allFaults, FAULT_KINDS, fitFaults, requireNodes} from './faults.ts'
 import {durationOf, parseFaults, parseWork, type Settings} from './settings.ts'
 import {commandOf, type ChaosFlags} from './flags.ts'
+import {FULL_SIZE, sizeFor, type RunSize} from './machine.ts'
 import {readSavedRun} from './sittings/saved-run.ts'
 import type {SittingPlan} from './sittings/sitting.ts'
 import type {FaultKind} from './driver.ts'
@@ -38,6 +39,8 @@ export interface ChaosPlan {
   readonly endsLeftovers: boolean
   readonly command: string
   readonly kvVersion: string
+  /** The machine's free cores, if the tester has measured them to choose the run's size. */
+  readonly cores?: number | undefined
   /** Undefined if the run cannot be paused. */
   readonly sitting?: SittingPlan | undefined
 }
@@ -49,8 +52,21 @@ const PAUSED_MS_MIN = 10 * 60_000
 /** These belong to one sitting. All other flags belong to the run. */
 const OF_SITTING: ReadonlySet<string> = new Set(['pause-after', 'yes', 'json'])
 
-/** `random` draws the seed if the flags have none. Errors: E_USAGE. */
-export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => number = Math.random): ChaosPlan {
+/** The flags, with a size that the user or the tester has chosen. A run that is repeated chooses its rate anew. */
+type SizedFlags = ChaosFlags & {readonly nodes: number; readonly clients: number; readonly keys: string}
+
+export interface Surroundings {
+  readonly kvVersion: string
+  /** The machine's free cores. Without them, a run has its full size. */
+  readonly cores?: number | undefined
+  /** Draws the seed if the flags have none. */
+  readonly random?: () => number
+}
+
+/** Errors: E_USAGE. */
+export function planChaos(typed: ChaosFlags, {kvVersion, cores, random = Math.random}: Surroundings): ChaosPlan {
+  const size = cores === undefined ? FULL_SIZE : sizeFor(cores, typed)
+  const flags = withSize(typed, size)
   const target = targetOf(flags)
   const seed = flags.seed ?? Math.floor(random() * 1_000_000)
   const isSim = target.kind === 'sim'
@@ -74,7 +90,8 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     keys: positive('keys', amountOf('count', 'keys', flags.keys)),
     ...parseWork(flags.work ?? 'all', target.kind === 'kv'),
     clients: flags.clients,
-    rate: positive('rate', amountOf('count', 'rate', flags.rate)),
+    rate: flags.rate === undefined ? size.rate : positive('rate', amountOf('count', 'rate', flags.rate)),
+    ...(flags.rate === undefined && target.kind === 'kv' && {slowsDown: true}),
     valueBytes: valueBytes(flags['value-size']),
     ...(flags.long && {isLong: true}),
     durationMs,
@@ -88,12 +105,16 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
   }
   const {report: folder, yes: endsLeftovers} = flags
   const sitting = sittingOf({...flags, seed}, target, durationMs)
-  return {target, settings, folder, endsLeftovers, command: commandOf(flags, seed), kvVersion, sitting}
+  return {target, settings, folder, endsLeftovers, command: commandOf(flags, seed), kvVersion, cores, sitting}
+}
+
+function withSize(flags: ChaosFlags, {nodes, clients, keys}: RunSize): SizedFlags {
+  return {...flags, nodes: flags.nodes ?? nodes, clients: flags.clients ?? clients, keys: flags.keys ?? String(keys)}
 }
 
 /** `given`: the flags that were typed. Errors: those of `readSavedRun`; E_USAGE. */
-export function planResumed(folder: string, given: Partial<ChaosFlags>, kvVersion: string): ChaosPlan {
-  const saved = readSavedRun(folder, kvVersion)
+export function planResumed(folder: string, given: Partial<ChaosFlags>, around: Surroundings): ChaosPlan {
+  const saved = readSavedRun(folder, around.kvVersion)
   const own = {...saved.flags, report: folder}
   for (const [name, value] of Object.entries(given)) {
     if (OF_SITTING.has(name) || JSON.stringify(value) === JSON.stringify(own[name as keyof ChaosFlags])) continue
@@ -102,7 +123,7 @@ export function planResumed(folder: string, given: Partial<ChaosFlags>, kvVersio
     throw new KvError('E_USAGE', message, `Leave it out. The run was started with: ${saved.record.command}`)
   }
   const flags = {...own, 'pause-after': given['pause-after'], yes: given.yes ?? false}
-  return {...planChaos(flags, kvVersion), sitting: {flags, pauseAfterMs: pauseAfterMs(flags), saved}}
+  return {...planChaos(flags, around), sitting: {flags, pauseAfterMs: pauseAfterMs(flags), saved}}
 }
 
 function sittingOf(flags: ChaosFlags, target: Target, durationMs: number): SittingPlan | undefined {
@@ -172,7 +193,7 @@ function isForAll(flags: ChaosFlags): boolean {
   return namesOf(flags).includes('all')
 }
 
-function faultsOf(flags: ChaosFlags, target: Target): FaultKind[] {
+function faultsOf(flags: SizedFlags, target: Target): FaultKind[] {
   const {nodes, replicas, 'log-node': hasLogNode} = flags
   if (target.kind === 'attached') return parseFaults(flags.faults, ATTACHED_FAULTS, '--attach')
   if (target.kind === 'redis') return parseFaults(flags.faults, REDIS_FAULTS, '--driver redis')

@@ -38,7 +38,7 @@ export interface Incident {
   readonly beganMs: number
   endedMs: number
   count: number
-  /** The machine was overloaded, so this is inconclusive and not a violation. */
+  /** A process on the route got no CPU, so this is not a violation. */
   readonly isInStall: boolean
   /** The faults, the states of nodes and links, and the bucket's copies around that time. */
   readonly record: readonly string[]
@@ -67,6 +67,8 @@ export interface Usage {
   readonly memoryMb: number
   readonly diskMb: number
   readonly files: number
+  /** The share of a core that its main thread has used since the last row. Absent in a process's first row. */
+  readonly cpuPercent?: number
 }
 
 export interface RunRecord {

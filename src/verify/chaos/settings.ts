@@ -26,6 +26,8 @@ export interface Settings {
   readonly clients: number
   /** Operations per second of all clients together. */
   readonly rate: number
+  /** The tester has chosen the rate, and lowers it while the machine has other work. */
+  readonly slowsDown?: boolean
   readonly valueBytes: number
   /** Some scripts and transactions are long. */
   readonly isLong?: boolean

@@ -7,7 +7,12 @@ import type {Driver, FaultKind} from '../../../src/verify/chaos/driver.ts'
 
 describe('the nemesis', () => {
   /** `fails`: a kind that does not work the first time. */
-  const strike = async (forbidden: readonly FaultKind[], ms: number, fails = ''): Promise<FaultKind[]> => {
+  const strike = async (
+    forbidden: readonly FaultKind[],
+    ms: number,
+    fails = '',
+    how: object = {error: 'it did not'},
+  ): Promise<FaultKind[]> => {
     const schedule = new Schedule()
     const fired: FaultKind[] = []
     const driver = {
@@ -15,7 +20,7 @@ describe('the nemesis', () => {
         if (forbidden.includes(kind)) return null
         fired.push(kind)
         const isBad = kind === fails && fired.filter((other) => other === kind).length === 1
-        return {kind, places: ['n1'], beganMs: 0, endedMs: 0, note: '', error: isBad ? 'it did not' : ''}
+        return {kind, places: ['n1'], beganMs: 0, endedMs: 0, note: '', error: '', ...(isBad && how)}
       },
     } as unknown as Driver
     const now = (): number => schedule.now
@@ -52,8 +57,11 @@ describe('the nemesis', () => {
     expect(new Set(fired)).toEqual(new Set(['pause', 'move', 'slow']))
   })
 
-  test('tries again what did not work, before all others', async () => {
-    const fired = await strike([], 20_000, 'move')
+  test.each([
+    ['failed', {error: 'it did not'}],
+    ['fell into a stall', {isInStall: true}],
+  ])('repeats a fault that %s, before all others', async (_, how) => {
+    const fired = await strike([], 20_000, 'move', how)
     const first = fired.indexOf('move')
     expect(fired[first + 1]).toBe('move')
     expect(new Set(fired.slice(0, 5)).size).toBe(4)

@@ -20,6 +20,7 @@ import type {RunRecord} from '../../../src/verify/chaos/run-record.ts'
 import type {Status} from '../../../src/verify/chaos/run/status.ts'
 
 const PLAIN = new Chalk({level: 0})
+const AROUND = {kvVersion: '1'}
 
 const FLAGS: ChaosFlags = {
   nodes: 5,
@@ -43,7 +44,7 @@ const FLAGS: ChaosFlags = {
 describe('a plan', () => {
   const refusal = (flags: Partial<ChaosFlags>): string => {
     try {
-      planChaos({...FLAGS, ...flags}, '1')
+      planChaos({...FLAGS, ...flags}, AROUND)
       return ''
     } catch (error) {
       return (error as Error).message
@@ -51,34 +52,34 @@ describe('a plan', () => {
   }
 
   test('takes hours, minutes and seconds together, and a minute without any', () => {
-    expect(planChaos({...FLAGS, hours: '1', minutes: '0.5'}, '1').settings.durationMs).toBe(3_630_000)
-    expect(planChaos(FLAGS, '1').settings.durationMs).toBe(60_000)
-    const {settings, command} = planChaos({...FLAGS, work: 'score, Queue'}, '1')
+    expect(planChaos({...FLAGS, hours: '1', minutes: '0.5'}, AROUND).settings.durationMs).toBe(3_630_000)
+    expect(planChaos(FLAGS, AROUND).settings.durationMs).toBe(60_000)
+    const {settings, command} = planChaos({...FLAGS, work: 'score, Queue'}, AROUND)
     expect(settings.work).toEqual(['queue', 'score'])
     expect(command).toContain("--work 'score, Queue'")
-    expect(() => planChaos({...FLAGS, work: 'queues'}, '1')).toThrow('There is no workload "queues"')
+    expect(() => planChaos({...FLAGS, work: 'queues'}, AROUND)).toThrow('There is no workload "queues"')
   })
 
   test('has subscribers by default or by name, if the tester starts kv processes', () => {
-    expect(planChaos(FLAGS, '1').settings.hasSubscribers).toBe(true)
-    expect(planChaos({...FLAGS, work: 'message'}, '1').settings).toMatchObject({
+    expect(planChaos(FLAGS, AROUND).settings.hasSubscribers).toBe(true)
+    expect(planChaos({...FLAGS, work: 'message'}, AROUND).settings).toMatchObject({
       work: ['register'],
       hasSubscribers: true,
     })
-    expect(planChaos({...FLAGS, work: 'queue'}, '1').settings.hasSubscribers).toBeUndefined()
-    expect(planChaos({...FLAGS, driver: 'sim'}, '1').settings.hasSubscribers).toBeUndefined()
-    expect(() => planChaos({...FLAGS, driver: 'sim', work: 'message'}, '1')).toThrow('--work message is for kv')
+    expect(planChaos({...FLAGS, work: 'queue'}, AROUND).settings.hasSubscribers).toBeUndefined()
+    expect(planChaos({...FLAGS, driver: 'sim'}, AROUND).settings.hasSubscribers).toBeUndefined()
+    expect(() => planChaos({...FLAGS, driver: 'sim', work: 'message'}, AROUND)).toThrow('--work message is for kv')
   })
 
   test('takes all faults that the cluster can have: those of a log node only with one', () => {
     const long = {...FLAGS, hours: '1'}
-    expect(planChaos(long, '1').settings.faults).not.toContain('log-kill')
-    expect(planChaos({...long, 'log-node': true}, '1').settings.faults).toContain('log-kill')
+    expect(planChaos(long, AROUND).settings.faults).not.toContain('log-kill')
+    expect(planChaos({...long, 'log-node': true}, AROUND).settings.faults).toContain('log-kill')
   })
 
   test('has as many kinds of faults as there is time for, and says which are left out', () => {
     const kindsIn = (flags: Partial<ChaosFlags>): [number, number] => {
-      const {faults, leftOut} = planChaos({...FLAGS, ...flags}, '1').settings
+      const {faults, leftOut} = planChaos({...FLAGS, ...flags}, AROUND).settings
       expect(new Set([...faults, ...leftOut]).size).toBe(faults.length + leftOut.length)
       return [faults.length, leftOut.length]
     }
@@ -87,7 +88,7 @@ describe('a plan', () => {
     expect(kindsIn({})).toEqual([6, all - 6])
     expect(kindsIn({seconds: '20'})).toEqual([2, all - 2])
     expect(kindsIn({seconds: '1'})).toEqual([1, all - 1])
-    const {settings} = planChaos(FLAGS, '1')
+    const {settings} = planChaos(FLAGS, AROUND)
     const seconds = /--seconds (\d+)/.exec(leftOutLines(settings).join(' '))![1]!
     expect(kindsIn({seconds})).toEqual([all, 0])
   })
@@ -100,18 +101,21 @@ describe('a plan', () => {
   })
 
   test('has all faults that are named, however short the run is', () => {
-    const {faults, leftOut} = planChaos({...FLAGS, seconds: '5', faults: 'slow,leave,kill'}, '1').settings
+    const {faults, leftOut} = planChaos({...FLAGS, seconds: '5', faults: 'slow,leave,kill'}, AROUND).settings
     expect([new Set(faults), leftOut]).toEqual([new Set(['kill', 'slow', 'leave']), []])
     expect(leftOutLines({faults, leftOut})).toEqual([])
   })
 
   test.each(['kill,pause,', ' Kill ,, pause ', 'pause kill'])('reads --faults "%s" as it is meant', (faults) => {
-    expect(new Set(planChaos({...FLAGS, faults}, '1').settings.faults)).toEqual(new Set(['kill', 'pause']))
+    expect(new Set(planChaos({...FLAGS, faults}, AROUND).settings.faults)).toEqual(new Set(['kill', 'pause']))
   })
 
   test('draws a seed if none is given, and tells what to type to have it again', () => {
     const {seed: _, ...rest} = FLAGS
-    const {settings, command} = planChaos({...rest, faults: 'kill,pause', 'log-node': true}, '1', () => 0.5)
+    const {settings, command} = planChaos(
+      {...rest, faults: 'kill,pause', 'log-node': true},
+      {...AROUND, random: () => 0.5},
+    )
     expect(settings.seed).toBe(500_000)
     expect(command).toMatch(/ chaos --driver kv --nodes 5 .*--log-node .*--faults kill,pause .*--seed 500000$/)
   })
@@ -156,8 +160,7 @@ describe('a verdict', () => {
     totals: {...NO_TOTALS, ok: 5_000, reads: 100},
     kinds: ['kill'],
     faults: [fired],
-    rate: 1_000,
-    workedMs: 10_000,
+    askedCount: 2_000,
     cutShort: '',
   }
 
@@ -168,6 +171,8 @@ describe('a verdict', () => {
   test.each<[string, Partial<Evidence>]>([
     ['no read', {totals: {...good.totals, reads: 0}}],
     ['few operations', {totals: {...good.totals, ok: 499}}],
+    ['less than a quarter of the operations that were asked for', {askedCount: 20_100}],
+    ['a fault that only happened in a stall', {faults: [{...fired, isInStall: true}]}],
     ['a silent fault', {kinds: ['kill', 'pause']}],
     ['a fault that did not work', {faults: [{...fired, error: 'no such process'}]}],
     ['a check that could not be made', {checks: [{what: 'copies are equal', result: 'missed', detail: 'no answer'}]}],

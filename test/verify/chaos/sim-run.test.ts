@@ -39,7 +39,7 @@ async function recordOf(body: string, seedTimeoutMs = 60_000): Promise<RunRecord
   const totals = await runSeeds({...shape, worker: pathToFileURL(file), seedTimeoutMs}, () => undefined)
   const flags = {nodes: 5, replicas: 1, keys: '2k', clients: 1, rate: '2k', faults: 'all', every: '10s', report: 'r'}
   const others = {'log-node': false, 'value-size': '64', 'seed-seconds': 1, plants: [], 'keep-going': false, yes: false}
-  const plan = planChaos({...flags, ...others, driver: 'sim', seeds: 3, seed: 5}, '0')
+  const plan = planChaos({...flags, ...others, driver: 'sim', seeds: 3, seed: 5}, {kvVersion: '0'})
   return simRecord(totals, plan, {kvVersion: '0', machine: '', startedAt: '', durationMs: 1}, 'again', false)
 }
 

@@ -120,6 +120,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
 const NOT_HUNTED: Readonly<Record<string, string>> = {
   'forget-vote':
     'needs a split election and a crash within a few ms: found by test/core/cluster/consensus/raft-sim.test.ts',
+  'drop-replica': 'gives no wrong reply: found by kv chaos, in test/e2e/chaos.test.ts',
   'search-ungated': 'needs a search just before its master dies: found by scenarios/search.scenario.ts',
   'search-asks-once': 'needs a move during a search: found by scenarios/search.scenario.ts',
   'index-misses-undo': 'needs a script that is undone late: found by scenarios/search.scenario.ts',

@@ -139,8 +139,8 @@ export class Network {
     )
   }
 
-  get longestDelayMs(): number {
-    return Math.max(0, ...[...this.#links.values()].map(({delayMs}) => delayMs))
+  delayedLinks(): [from: string, to: string, ms: number][] {
+    return [...this.#links.values()].flatMap(({name, delayMs}) => (delayMs > 0 ? [[...name, delayMs]] : []))
   }
 
   /** The number of connections, including those that still wait for a held link. */

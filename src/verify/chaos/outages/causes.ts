@@ -5,12 +5,21 @@
  *   a fault     |=========================|
  *   its period  |== at most `maxMs` ==|-- `afterMs` --|
  */
-import {DISK_RETRY_MS, RETURN_EVERYSEC_MS} from '../../../constants.ts'
+import {RETURN_EVERYSEC_MS} from '../../../constants.ts'
 import {cached} from './cached.ts'
-import {areLinked, majorityAround, mustServe, type Moment, type Period, type Route} from './moments.ts'
+import {
+  areLinked,
+  copiesFor,
+  isOnRoute,
+  majorityAround,
+  mustServe,
+  type Moment,
+  type Period,
+  type Route,
+} from './moments.ts'
 
 /** The slowest failover that the manual allows. A cluster has as long to serve again when an outage ends. */
-const FAILOVER_MS = 2_000
+export const FAILOVER_MS = 2_000
 /** A busy node keeps its buckets, and its place in the in-sync sets, so much longer than a silent one. */
 export const BUSY_MASTER_MS = 10_000
 const BUSY_REPLICA_MS = 2_000
@@ -22,7 +31,7 @@ interface Scene {
   readonly route: Route
   /** The nodes that can serve the route's bucket, the master first. */
   readonly copies: readonly string[]
-  /** All copies were down together, and these have not come back since. */
+  /** The copies that may have newer writes than one that has restarted, and have not come back since. */
   readonly awaited: readonly string[]
 }
 
@@ -46,8 +55,8 @@ const RULES = {
     find: ({moment, copies, route}) => moment.busy.filter((name) => route.bucket !== null && name === copies[0]),
     maxMs: BUSY_MASTER_MS,
   },
-  'a busy replica': {find: ({moment}) => moment.busy, maxMs: BUSY_REPLICA_MS},
-  'a throttled link': {find: (scene) => scene.moment.throttled.filter((name) => isOnRoute(name, scene))},
+  'a busy replica': {find: (scene) => onRoute(scene, scene.moment.busy), maxMs: BUSY_REPLICA_MS},
+  'a throttled link': {find: (scene) => onRoute(scene, scene.moment.throttled)},
   "a fault of the client's node": {
     find: ({moment, route}) =>
       nodesOf(route).filter((name) => moment.killed.includes(name) || isIsolated(moment, name)),
@@ -67,13 +76,6 @@ const RULES = {
       port === 'proxy'
         ? silenced(moment)
         : entries.filter((name) => !areLinked(moment, entries[0]!, name) || isIsolated(moment, name)),
-  },
-  'no copy has room on its disk': {
-    find: ({moment, copies}) => {
-      const live = copies.filter((name) => moment.running.includes(name) && !moment.paused.includes(name))
-      return live.every((name) => moment.full.includes(name)) ? live : []
-    },
-    afterMs: DISK_RETRY_MS + FAILOVER_MS,
   },
   'a master cannot sync': {
     find: ({moment, copies}) => moment.full.filter((name) => moment.syncsAlways && name === copies[0]),
@@ -119,9 +121,8 @@ function scenesOf(moments: readonly Moment[], route: Route): Scene[] {
     const listed = route.bucket === null ? [] : moment.copiesOf(route.bucket)
     // A map that names no copy is no excuse: the copies are still where they were.
     if (listed.length > 0) known = listed
-    const copies = known ?? moment.running
-    const isDown = (name: string): boolean => !moment.running.includes(name)
-    awaited = copies.every(isDown) ? copies : awaited.filter(isDown)
+    const copies = known ?? copiesFor(moment, null)
+    awaited = awaitedCopies(moment, copies, awaited)
     return {moment, route, copies, awaited}
   })
   const isSame = (a: Scene, b: Scene): boolean =>
@@ -129,12 +130,22 @@ function scenesOf(moments: readonly Moment[], route: Route): Scene[] {
   return scenes.filter((scene, i) => i === 0 || !isSame(scene, scenes[i - 1]!))
 }
 
+/** A copy that restarts cannot know whether the others have newer writes, until it has heard from them. */
+function awaitedCopies(moment: Moment, copies: readonly string[], before: readonly string[]): readonly string[] {
+  const isDown = (name: string): boolean => !moment.running.includes(name)
+  if (copies.every(isDown)) return copies
+  const restarts = (name: string): boolean => isDown(name) || moment.starting.includes(name)
+  const cutOff = copies.filter((name) => !restarts(name) && isIsolated(moment, name))
+  const isAlone = copies.some(restarts) && copies.every((name) => restarts(name) || cutOff.includes(name))
+  return [...before.filter((name) => isDown(name) || isIsolated(moment, name)), ...(isAlone ? cutOff : [])]
+}
+
 /** The living nodes and the links that the tester holds up. */
 function silenced({paused, busy, throttled, cut}: Moment): string[] {
   return [...paused, ...busy, ...throttled.map((name) => `${name}>`), ...cut.map(([from, to]) => `${from}>${to}`)]
 }
 
-function isIsolated(moment: Moment, name: string): boolean {
+export function isIsolated(moment: Moment, name: string): boolean {
   return moment.running.includes(name) && majorityAround(moment, name).length === 0
 }
 
@@ -142,7 +153,6 @@ function nodesOf({port, entries}: Route): readonly string[] {
   return port === 'proxy' ? [] : entries
 }
 
-/** Every write waits for the data-log node, and every reply for the leader's lease. A proxy may use any node. */
-function isOnRoute(name: string, {moment, route, copies}: Scene): boolean {
-  return route.port === 'proxy' || [...copies, moment.leader, 'log'].includes(name)
+function onRoute({moment, route}: Scene, names: readonly string[]): string[] {
+  return names.filter((name) => isOnRoute(name, moment, route, names))
 }

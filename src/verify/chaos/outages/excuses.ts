@@ -4,18 +4,24 @@
  *
  * OOM has no excuse: the tester's memory limits leave room for its clients, and the nodes could evict the filler.
  */
-import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {DATABASE_PATIENCE_MS, DISK_RETRY_MS} from '../../../constants.ts'
 import {READS} from '../../workload/sender.ts'
-import {CHAOS_WAIT_MS} from '../limits.ts'
+import {CHAOS_REPLY_TIMEOUT_MS, CHAOS_WAIT_MS} from '../limits.ts'
 import {cached} from './cached.ts'
-import {BUSY_MASTER_MS, IN_TRANSIT_MS, periodsOn, withRecovery, type Cause} from './causes.ts'
-import {EVERY_BUCKET, areLinked, momentsIn, sampleBuckets, type Moment, type Period, type Route} from './moments.ts'
+import {BUSY_MASTER_MS, FAILOVER_MS, IN_TRANSIT_MS, isIsolated, periodsOn, withRecovery, type Cause} from './causes.ts'
+import {EVERY_BUCKET, areLinked, copiesFor, isOnRoute, momentsIn, overlaps, sampleBuckets} from './moments.ts'
+import {TESTER, type Stall} from './stalls.ts'
+import type {Moment, Period, Route} from './moments.ts'
 import type {Trouble} from './trouble.ts'
 
 /** A transaction through a proxy that has to connect first takes up to eight round trips. */
 const LINK_CROSSINGS_MAX = 16
 /** A node disconnects its subscribers within this time after the faults that may have cost them messages. */
 const DOUBT_MS = 5_000
+/** A node whose disk has room again writes to it within this time, not counting the time in which it cannot run. */
+const REOPEN_MS = DISK_RETRY_MS + FAILOVER_MS
+/** No excuse looks further back than this from the start of a trouble. A busy master is replaced within it. */
+const LOOK_BACK_MS = BUSY_MASTER_MS + 2 * FAILOVER_MS
 const NO_MASTER = /^(CLUSTERDOWN|ERR outcome unknown|LOADING|EXECABORT)/
 /** A refused transaction is judged by its reason, if the reply names one. */
 const DISCARDED = 'EXECABORT Transaction discarded because of: '
@@ -24,14 +30,17 @@ const OUTAGES: readonly Cause[] = ['no copy with a majority', 'the wait for a ne
 const OWN_NODE: readonly Cause[] = ["the client's node is not running", "a fault of the client's node"]
 const PAUSES: readonly Cause[] = ['a failover', 'a busy master', 'a busy replica', 'a throttled link']
 
-/** Not an excuse: a trouble that only a stall (stalls.ts) explains makes the run inconclusive. */
-export const STALL = 'the machine was overloaded'
+/** The excuse of a trouble that only a stall (stalls.ts) explains. The faults of that time have then proved nothing. */
+export const STALL = 'a process on its route got no CPU'
 
 export type Excuse =
   | Cause
   | typeof STALL
   | 'a delayed link'
   | 'two nodes have failed'
+  | 'no copy has room on its disk'
+  | 'a redirect to a silent master'
+  | 'a fault of a copy or its master'
   | 'the request outlived two masters'
   | 'the request outlived a busy master'
   | 'a read outlived two nodes'
@@ -40,25 +49,26 @@ export type Excuse =
 interface Case {
   readonly trouble: Trouble
   readonly moments: readonly Moment[]
+  /** One for each bucket that the request needed. */
+  readonly routes: readonly Route[]
   readonly periodsOf: (cause: Cause) => readonly Period[]
+  /** The stalls that count. */
+  readonly stalls: readonly Stall[]
 }
 
 /**
  * Returns a function that gives a trouble's excuse, or null for a violation. That function caches its work, so it is
  * valid only until `moments` changes.
  */
-export function excusesFrom(
-  moments: readonly Moment[],
-  stalls: readonly Period[],
-): (trouble: Trouble) => Excuse | null {
+export function excusesFrom(moments: readonly Moment[], stalls: readonly Stall[]): (trouble: Trouble) => Excuse | null {
   const periodsOnRoute = cached((route: string) => periodsOn(moments, JSON.parse(route) as Route))
   return (trouble) => {
     const {port, entries} = trouble
-    const ofBuckets = bucketsOf(trouble, moments).map((bucket) =>
-      periodsOnRoute(JSON.stringify({port, entries, bucket})),
-    )
-    const periodsOf = cached((cause: Cause) => ofBuckets.flatMap((periods) => periods(cause)))
-    return excuseOf({trouble, moments, periodsOf}, stalls)
+    const routes = bucketsOf(trouble, moments).map((bucket) => ({port, entries, bucket}))
+    const ofRoutes = routes.map((route) => periodsOnRoute(JSON.stringify(route)))
+    const periodsOf = cached((cause: Cause) => ofRoutes.flatMap((periods) => periods(cause)))
+    const c = {trouble, moments, routes, periodsOf, stalls: []}
+    return judge(c) ?? excuseByStalls(c, stallsOnRoute(c, stalls))
   }
 }
 
@@ -67,17 +77,37 @@ function bucketsOf(trouble: Trouble, moments: readonly Moment[]): Route['bucket'
   return [...new Set(momentsIn(moments, trouble).flatMap(({copiesOf}) => sampleBuckets(copiesOf)))]
 }
 
-function excuseOf({trouble, moments, periodsOf}: Case, stalls: readonly Period[]): Excuse | null {
-  const excuse = judge({trouble, moments, periodsOf})
-  if (excuse !== null) return excuse
-  // A stall acts like a lost majority, and delays the recovery from every other cause.
-  const withStalls = (cause: Cause): Period[] => {
-    const own = periodsOf(cause)
-    const isLike =
-      cause === 'no copy with a majority' || (cause === "a fault of the client's node" && trouble.port !== 'proxy')
-    return [...own, ...stalls.filter((stall) => isLike || own.some((one) => overlaps(one, stall))).map(withRecovery)]
+function stallsOnRoute({trouble, moments, routes}: Case, all: readonly Stall[]): Stall[] {
+  const recent = all.filter((stall) => overlaps(stall, {...trouble, beganMs: trouble.beganMs - LOOK_BACK_MS}))
+  return recent.filter((stall) => {
+    if (stall.name === TESTER) return true
+    const together = recent.filter((other) => overlaps(other, stall)).map(({name}) => name)
+    const touches = (moment: Moment): boolean => routes.some((route) => isOnRoute(stall.name, moment, route, together))
+    return momentsIn(moments, stall).some(touches)
+  })
+}
+
+/**
+ * A stall acts like a lost majority, and prolongs every other cause. It may also cause a failover. One trouble gets the
+ * time for that only once, so that many short stalls cannot add up to excuse a long outage.
+ */
+function excuseByStalls(c: Case, stalls: readonly Stall[]): Excuse | null {
+  const isExplainedAfter = (worst: Stall): boolean => {
+    const periodOf = (stall: Stall): Period => (stall === worst ? withRecovery(stall) : stall)
+    const periodsOf = cached((cause: Cause): Period[] => {
+      const own = c.periodsOf(cause)
+      const isLike =
+        cause === 'no copy with a majority' || (cause === "a fault of the client's node" && c.trouble.port !== 'proxy')
+      return [...own, ...stalls.filter((stall) => isLike || own.some((one) => overlaps(one, stall))).map(periodOf)]
+    })
+    return judge({...c, periodsOf, stalls}) !== null
   }
-  return judge({trouble, moments, periodsOf: withStalls}) && STALL
+  return stalls.some(isExplainedAfter) ? STALL : null
+}
+
+/** How long the processes on the route were stalled between that time and the end of the trouble. */
+function stalledMs({trouble: {endedMs}, stalls}: Case, beganMs: number): number {
+  return endedMs - beganMs - uncoveredMs({beganMs, endedMs}, stalls)
 }
 
 function judge(c: Case): Excuse | null {
@@ -85,11 +115,12 @@ function judge(c: Case): Excuse | null {
   const text = c.trouble.text.replace(DISCARDED, '')
   if (kind === 'wait') return excuseWait(c)
   if (kind === 'gap') return excuseGap(c)
+  if (kind === 'drop') return excuseDrop(c)
   const doubt = kind === 'closed' && c.trouble.isSubscriber ? excuseSubscriber(c) : null
   if (doubt !== null) return doubt
   const end = {beganMs: endedMs, endedMs}
   const unsynced: Cause[] = port === 'proxy' ? [] : ['a master cannot sync']
-  if (text.startsWith('MISCONF')) return causeIn(c, end, ['no copy has room on its disk'])
+  if (text.startsWith('MISCONF')) return excuseFullDisks(c)
   const isRedirect = port === 'cluster' && text.startsWith('MOVED')
   if (kind === 'error' && !isRedirect && !NO_MASTER.test(text)) return null
   const own = causeIn(c, end, kind === 'closed' ? ["the client's node stops", ...OWN_NODE, ...unsynced] : OWN_NODE)
@@ -101,12 +132,69 @@ function judge(c: Case): Excuse | null {
 }
 
 function excuseWait(c: Case): Excuse | null {
-  const {trouble, moments} = c
+  const {trouble} = c
   const causes = [...OWN_NODE, ...OUTAGES, ...PAUSES]
   const leftMs = uncoveredMs(trouble, causes.flatMap(c.periodsOf))
   if (leftMs <= CHAOS_WAIT_MS) return causeIn(c, trouble, causes)
-  const delayMs = Math.max(0, ...momentsIn(moments, trouble).map((moment) => moment.delayMs))
-  return leftMs <= CHAOS_WAIT_MS + LINK_CROSSINGS_MAX * delayMs ? 'a delayed link' : null
+  if (leftMs <= CHAOS_WAIT_MS + LINK_CROSSINGS_MAX * delayOnRoute(c)) return 'a delayed link'
+  return isSentToSilentMaster(c) ? 'a redirect to a silent master' : null
+}
+
+function delayOnRoute({trouble, moments, routes}: Case): number {
+  const delays = momentsIn(moments, trouble).flatMap((moment) => {
+    const isNeeded = (name: string): boolean => routes.some((route) => isOnRoute(name, moment, route))
+    return moment.delays.filter(([from, to]) => isNeeded(from) && isNeeded(to))
+  })
+  return Math.max(0, ...delays.map(([, , ms]) => ms))
+}
+
+/** Until a failover is over, nodes send cluster clients to the old master. Only their own timeout ends that wait. */
+function isSentToSilentMaster(c: Case): boolean {
+  const {port, bucket, beganMs, endedMs} = c.trouble
+  if (port !== 'cluster' || endedMs - beganMs > CHAOS_REPLY_TIMEOUT_MS + IN_TRANSIT_MS) return false
+  const start = {beganMs, endedMs: beganMs}
+  const isSilent = (moment: Moment): boolean => isIsolated(moment, copiesFor(moment, bucket)[0] ?? '')
+  const moments = momentsIn(c.moments, {...start, beganMs: beganMs - IN_TRANSIT_MS})
+  return causeIn(c, start, ['a failover']) !== null && moments.some(isSilent)
+}
+
+/** The disks need not have been full at the same time, because a node takes a moment to reopen its journal. */
+function excuseFullDisks(c: Case): Excuse | null {
+  const {moments, trouble, routes} = c
+  const {endedMs} = trouble
+  const recently = {beganMs: endedMs - LOOK_BACK_MS, endedMs}
+  const periodsWhere = (isSo: (moment: Moment) => boolean): Period[] =>
+    moments.flatMap((moment, i) =>
+      isSo(moment) ? {beganMs: moment.atMs, endedMs: moments[i + 1]?.atMs ?? Infinity} : [],
+    )
+  const cannotWrite = (name: string): boolean => {
+    const full = periodsWhere((moment) => moment.full.includes(name)).findLast((period) => overlaps(period, recently))
+    const held = periodsWhere(({busy, paused}) => busy.includes(name) || paused.includes(name))
+    return full !== undefined && uncoveredMs({beganMs: full.endedMs, endedMs}, [...held, ...c.stalls]) <= REOPEN_MS
+  }
+  const hasNoRoom = (moment: Moment, {bucket}: Route): boolean => {
+    const live = copiesFor(moment, bucket).filter(
+      (name) => moment.running.includes(name) && !moment.paused.includes(name),
+    )
+    return live.length > 0 && live.every(cannotWrite)
+  }
+  const last = momentsIn(moments, {beganMs: endedMs - REOPEN_MS - 1, endedMs})
+  return last.some((moment) => routes.some((route) => hasNoRoom(moment, route))) ? 'no copy has room on its disk' : null
+}
+
+/**
+ * A bucket loses a copy only if that copy or its master was disturbed. Otherwise kv's map would excuse its own bugs.
+ */
+function excuseDrop({trouble, moments, stalls}: Case): Excuse | null {
+  const isDisturbed = (moment: Moment, name: string): boolean =>
+    !moment.running.includes(name) ||
+    isIsolated(moment, name) ||
+    [moment.starting, moment.stopping, moment.full, ...moment.cut, ...moment.delays].some((list) =>
+      list.some((one) => one === name),
+    )
+  const recent = momentsIn(moments, {...trouble, beganMs: trouble.beganMs - LOOK_BACK_MS})
+  const isCaused = recent.some((moment) => trouble.entries.some((name) => isDisturbed(moment, name)))
+  return isCaused || stalls.length > 0 ? 'a fault of a copy or its master' : null
 }
 
 function excuseGap(c: Case): Excuse | null {
@@ -144,7 +232,8 @@ function excuseLostRequest(c: Case): Excuse | null {
   if (lostMasters(momentsIn(moments, trouble), bucket) >= 2) return 'the request outlived two masters'
   const isDeposed = (busy: Period): boolean => {
     const deposed = withRecovery({beganMs: busy.beganMs + BUSY_MASTER_MS, endedMs: busy.beganMs + BUSY_MASTER_MS})
-    return busy.endedMs >= deposed.endedMs && overlaps(deposed, {beganMs: endedMs, endedMs})
+    const dueMs = endedMs - stalledMs(c, busy.beganMs)
+    return busy.endedMs >= deposed.endedMs && overlaps(deposed, {beganMs: dueMs, endedMs})
   }
   if (c.periodsOf('a busy master').some(isDeposed)) return 'the request outlived a busy master'
   if (port !== 'proxy' || !text.startsWith('ERR outcome unknown')) return null
@@ -158,10 +247,6 @@ function excuseLostRequest(c: Case): Excuse | null {
 /** The first of these causes that holds at some time in the period. */
 function causeIn({periodsOf}: Case, period: Period, causes: readonly Cause[]): Cause | null {
   return causes.find((cause) => periodsOf(cause).some((other) => overlaps(other, period))) ?? null
-}
-
-function overlaps(a: Period, b: Period): boolean {
-  return a.beganMs <= b.endedMs && b.beganMs <= a.endedMs
 }
 
 function uncoveredMs({beganMs, endedMs}: Period, periods: readonly Period[]): number {
@@ -186,7 +271,9 @@ function lostNodes(moments: readonly Moment[]): number {
   return new Set(names).size
 }
 
-/** How often the tester ended, suspended or cut off the bucket's master. A node that came back counts again. */
+/**
+ * How often the tester ended, suspended, throttled or cut off a master of the bucket. One that is back counts again.
+ */
 function lostMasters(moments: readonly Moment[], bucket: number): number {
   const lost = new Set<string>()
   let count = 0
@@ -194,7 +281,8 @@ function lostMasters(moments: readonly Moment[], bucket: number): number {
     const [master] = moment.copiesOf(bucket)
     if (master === undefined) continue
     const reached = moment.voters.filter((name) => areLinked(moment, master, name))
-    const isLost = !isAnswering(moment, master) || 2 * reached.length <= moment.voters.length
+    const isSilent = !isAnswering(moment, master) || moment.throttled.includes(master)
+    const isLost = isSilent || 2 * reached.length <= moment.voters.length
     if (isLost && !lost.has(master)) count++
     if (isLost) lost.add(master)
     else lost.delete(master)

@@ -1,6 +1,6 @@
 /**
  * The tester's record of what it did to processes and links. Only the leader, the voters and the places of the copies
- * come from the cluster map, so a cluster that fails by itself earns no excuse.
+ * come from the cluster map. The loss of a copy needs an excuse itself, so a cluster that fails by itself earns none.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {cached} from './cached.ts'
@@ -29,10 +29,12 @@ export interface Moment {
   readonly throttled: readonly string[]
   /** Links that deliver nothing. One direction is enough to separate two nodes. */
   readonly cut: readonly (readonly [string, string])[]
-  /** The longest delay on any link. */
-  readonly delayMs: number
+  /** Links that deliver each byte late. */
+  readonly delays: readonly (readonly [from: string, to: string, ms: number])[]
   readonly leader: string
   readonly voters: readonly string[]
+  /** Nodes that are being sent a copy of a bucket, or are about to become its master. */
+  readonly receivers: readonly string[]
   /** The nodes with an in-sync copy, the master first. */
   readonly copiesOf: (bucket: number) => readonly string[]
 }
@@ -52,6 +54,9 @@ export interface Route {
   readonly bucket: number | null
 }
 
+/** The name of the data-log node. */
+export const LOG_NODE = 'log'
+
 /** The moments that overlap the period. */
 export function momentsIn(moments: readonly Moment[], {beganMs, endedMs}: Period): Moment[] {
   return moments.filter(({atMs}, i) => atMs <= endedMs && (moments[i + 1]?.atMs ?? Infinity) > beganMs)
@@ -64,17 +69,50 @@ export function majorityAround(moment: Moment, node: string): readonly string[] 
   return majoritiesAt(moment).get(node) ?? []
 }
 
+function workingNodes({running, paused, busy, throttled}: Moment): string[] {
+  return running.filter((name) => ![paused, busy, throttled].some((names) => names.includes(name)))
+}
+
+function hasMajority({voters, full}: Moment, group: readonly string[]): boolean {
+  return 2 * voters.filter((name) => group.includes(name) && !full.includes(name)).length > voters.length
+}
+
 function findMajorities(moment: Moment): Map<string, readonly string[]> {
-  const {running, paused, busy, throttled, full, voters} = moment
-  const working = running.filter((name) => ![paused, busy, throttled].some((names) => names.includes(name)))
+  const working = workingNodes(moment)
   return new Map(
     working.map((node) => {
       const group = working.filter((name) => areLinked(moment, node, name))
       const isConnected = group.every((a) => group.every((b) => areLinked(moment, a, b)))
-      const votes = voters.filter((name) => group.includes(name) && !full.includes(name)).length
-      return [node, isConnected && 2 * votes > voters.length ? group : []]
+      return [node, isConnected && hasMajority(moment, group) && !missesLeader(moment, node) ? group : []]
     }),
   )
+}
+
+/** True if the node is cut off from a leader that stays in office. It then gets no lease, whoever else it reaches. */
+function missesLeader(moment: Moment, node: string): boolean {
+  const {leader} = moment
+  const followers = workingNodes(moment).filter((name) => areLinked(moment, leader, name))
+  return followers.includes(leader) && !followers.includes(node) && hasMajority(moment, followers)
+}
+
+/** The nodes that can answer for the bucket, the master first. Any data node answers a request without a key. */
+export function copiesFor(moment: Moment, bucket: number | null): readonly string[] {
+  const listed = bucket === null ? [] : moment.copiesOf(bucket)
+  return listed.length > 0 ? listed : moment.running.filter((name) => name !== LOG_NODE)
+}
+
+/**
+ * True if a request on this route may have to wait for the node or proxy. A write waits for the copies, for a node that
+ * receives one, and for the data-log node. Every reply needs a lease, and so the leader and a majority of the voters.
+ * `slow` lists all processes that are held up together with this one.
+ */
+export function isOnRoute(name: string, moment: Moment, route: Route, slow: readonly string[] = [name]): boolean {
+  const {running, starting, leader, voters, receivers} = moment
+  if ([...route.entries, ...copiesFor(moment, route.bucket), ...receivers, leader, LOG_NODE].includes(name)) return true
+  // A proxy keeps a connection on any node that serves, for as long as its client changes databases.
+  if (route.port === 'proxy' && running.includes(name) && !starting.includes(name)) return true
+  const others = workingNodes(moment).filter((other) => !slow.includes(other))
+  return voters.includes(name) && !hasMajority(moment, others)
 }
 
 /** True if one of these copies has a majority around it, and each proxy of the route reaches one of those nodes. */
@@ -92,16 +130,20 @@ export function areLinked({cut}: Moment, a: string, b: string): boolean {
 
 /** One line for the report: "copies n1 n2; leader n3; ...; killed n1". */
 export function describeMoment(moment: Moment, bucket: number | null): string {
-  const {leader, voters, running, starting, stopping, killed, paused, busy, full, throttled, delayMs} = moment
+  const {leader, voters, running, starting, stopping, killed, paused, busy, full, throttled, receivers} = moment
   const lists = {
     ...{copies: bucket === null ? [] : moment.copiesOf(bucket), leader: leader === '' ? [] : [leader], voters},
-    ...{running, starting, stopping, killed, paused, busy, full, throttled},
+    ...{receivers, running, starting, stopping, killed, paused, busy, full, throttled},
     cut: [...new Set(moment.cut.map((link) => link.toSorted().join('-')))],
-    delay: delayMs > 0 ? [`${delayMs} ms`] : [],
+    delays: [...new Set(moment.delays.map(([from, to, ms]) => `${[from, to].sort().join('-')} ${ms} ms`))],
   }
   return Object.entries(lists)
     .flatMap(([title, names]) => (names.length > 0 ? `${title} ${names.join(' ')}` : []))
     .join('; ')
+}
+
+export function overlaps(a: Period, b: Period): boolean {
+  return a.beganMs <= b.endedMs && b.beganMs <= a.endedMs
 }
 
 /** In place of a route's bucket: a search needs all of them. */

@@ -5,7 +5,8 @@
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {counted, formatCount} from '../../../tools/text/units.ts'
 import {excusesFrom, STALL, type Excuse} from './excuses.ts'
-import {EVERY_BUCKET, describeMoment, momentsIn, type Route} from './moments.ts'
+import {FAILOVER_MS} from './causes.ts'
+import {EVERY_BUCKET, describeMoment, momentsIn, overlaps, type Route} from './moments.ts'
 import type {Clock} from '../../workload/types.ts'
 import type {Driver} from '../driver.ts'
 import type {Check, Incident} from '../run-record.ts'
@@ -20,7 +21,7 @@ const EXAMPLES_MAX = 3
 /** An incident shows the record from so long before it. */
 const HISTORY_MS = 10_000
 
-type Watched = Pick<Driver, 'faults' | 'places' | 'proxies' | 'moments' | 'stalls'>
+type Watched = Pick<Driver, 'faults' | 'places' | 'proxies' | 'moments' | 'stalls' | 'takeDrops'>
 
 export class OutageWatch {
   readonly incidents: Incident[] = []
@@ -32,6 +33,8 @@ export class OutageWatch {
   readonly #counts = new Map<Excuse | null, number>()
   #waiting: Trouble[] = []
   #isClosed = false
+  /** False once no fault can be repeated any more. */
+  marksFaults = true
 
   constructor(
     driver: Watched,
@@ -54,14 +57,26 @@ export class OutageWatch {
 
   /** Judges the complaints that are old enough. */
   advance(untilMs = this.#clock.now() - JUDGED_AFTER_MS): void {
-    const {moments = [], stalls = []} = this.#driver
+    for (const drop of this.#driver.takeDrops?.() ?? []) this.complain(drop)
+    const {moments = [], stalls} = this.#driver
     const due = this.#waiting.filter(({endedMs}) => endedMs <= untilMs)
     this.#waiting = this.#waiting.filter(({endedMs}) => endedMs > untilMs)
-    const excuseOf = excusesFrom(moments, stalls)
+    const excuseOf = excusesFrom(moments, stalls?.periods ?? [])
     for (const trouble of due) {
       const excuse = excuseOf(trouble)
       this.#counts.set(excuse, (this.#counts.get(excuse) ?? 0) + 1)
       if (excuse === null || excuse === STALL) this.#report(trouble, excuse === STALL)
+      if (excuse === STALL && trouble.kind !== 'drop' && this.marksFaults) this.#markFaults(trouble)
+    }
+  }
+
+  /** A stall may have hidden what these faults did to the clients. */
+  #markFaults(trouble: Trouble): void {
+    for (const fault of this.#driver.faults) {
+      const effect = {beganMs: fault.beganMs, endedMs: (fault.endedMs ?? Infinity) + FAILOVER_MS}
+      if (fault.isInStall || !overlaps(effect, trouble)) continue
+      fault.isInStall = true
+      this.#event(`the fault ${fault.kind} fell into a stall, and does not count`)
     }
   }
 
@@ -73,17 +88,14 @@ export class OutageWatch {
   check(): Check {
     this.advance(Infinity)
     const counts = this.#counts
-    const result = counts.has(null) ? 'wrong' : counts.has(STALL) ? 'missed' : 'ok'
-    const examples = this.incidents.filter(({isInStall}) => isInStall === (result === 'missed')).slice(0, EXAMPLES_MAX)
+    const result = counts.has(null) ? 'wrong' : 'ok'
+    const examples = this.incidents.filter(({isInStall}) => !isInStall).slice(0, EXAMPLES_MAX)
     const parts = [
       ...(counts.has(null) ? [`${formatCount(counts.get(null)!)} unexplained`] : []),
-      ...(counts.has(STALL) ? [`${formatCount(counts.get(STALL)!)} while ${STALL}`] : []),
       ...examples.map(({text, count}) => `${text} (${counted(count, 'time')})`),
-      ...[...counts].flatMap(([excuse, count]) =>
-        excuse && excuse !== STALL ? `${formatCount(count)} excused: ${excuse}` : [],
-      ),
+      ...[...counts].flatMap(([excuse, count]) => (excuse ? `${formatCount(count)} excused: ${excuse}` : [])),
     ]
-    const what = "the tester's faults explain every error, long wait, closed connection and missed message"
+    const what = "the tester's faults explain every error, long wait, closed connection, missed message and lost copy"
     return {what, result, detail: parts.join('; ') || 'there was none'}
   }
 
@@ -96,7 +108,7 @@ export class OutageWatch {
       last.count++
       last.endedMs = Math.max(last.endedMs, endedMs)
     } else if (alike.length < INCIDENTS_MAX) {
-      const request = `${commands.join(' ') || 'a connection'}${bucket === null || bucket === EVERY_BUCKET ? '' : ` for bucket ${bucket}`}`
+      const request = `${commands.join(' ') || (kind === 'drop' ? 'a copy' : 'a connection')}${bucket === null || bucket === EVERY_BUCKET ? '' : ` for bucket ${bucket}`}`
       const text = `at ${seconds(endedMs)}, ${request} through ${entries.join(' and ')}, after ${formatCount(endedMs - beganMs)} ms: ${trouble.text}`
       const time = new Date(this.#clock.wallMs() - this.#clock.now() + beganMs).toISOString()
       this.incidents.push({kind, text, time, beganMs, endedMs, count: 1, isInStall, record: this.#recordOf(trouble)})
@@ -105,7 +117,7 @@ export class OutageWatch {
   }
 
   #recordOf({beganMs, endedMs, bucket}: Trouble): string[] {
-    const {moments = [], stalls = [], faults} = this.#driver
+    const {moments = [], stalls, faults} = this.#driver
     const fromMs = beganMs - HISTORY_MS
     const states = momentsIn(moments, {beganMs: fromMs, endedMs: endedMs + JUDGED_AFTER_MS})
       .map((moment) => [moment.atMs, describeMoment(moment, bucket)] as const)
@@ -114,9 +126,9 @@ export class OutageWatch {
       ...faults
         .filter((fault) => (fault.endedMs ?? Infinity) > fromMs)
         .map((fault) => [fault.beganMs, `${fault.kind} at ${fault.places.join(' ')}: ${fault.note}`] as const),
-      ...stalls
+      ...(stalls?.periods ?? [])
         .filter((stall) => stall.endedMs > fromMs)
-        .map((stall) => [stall.beganMs, `${STALL} until ${seconds(stall.endedMs)}`] as const),
+        .map((stall) => [stall.beganMs, `${stall.name} got no CPU until ${seconds(stall.endedMs)}`] as const),
       ...states,
     ]
     return lines.sort(([a], [b]) => a - b).map(([atMs, text]) => `${seconds(atMs)}: ${text}`)

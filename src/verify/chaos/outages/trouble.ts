@@ -5,9 +5,10 @@ import type {Period, Route} from './moments.ts'
 export interface Complaint {
   /**
    * `wait`: a slow reply, or a timeout. `closed`: the connection ended, or could not be opened. `gap`: a subscriber
-   * has not got a message in time; the times are those of its PUBLISH.
+   * has not got a message in time; the times are those of its PUBLISH. `drop`: the tester has seen a bucket lose a
+   * copy; the addresses are those of that copy and of its master.
    */
-  readonly kind: 'error' | 'wait' | 'closed' | 'gap'
+  readonly kind: 'error' | 'wait' | 'closed' | 'gap' | 'drop'
   /** The names of the commands in flight. */
   readonly commands: readonly string[]
   /** The error reply, or a description. */

@@ -29,6 +29,19 @@ export function leftOutLines({faults, leftOut}: Pick<Settings, 'faults' | 'leftO
   ]
 }
 
+/** Says, before a run, which size the tester has chosen. */
+export function sizeLines(
+  cores: number,
+  settings: Pick<Settings, 'nodes' | 'clients' | 'keys' | 'rate' | 'slowsDown'>,
+): string[] {
+  const {nodes, clients, keys, rate, slowsDown} = settings
+  const size = `${counted(nodes, 'node')}, ${counted(clients, 'client')}, ${counted(keys, 'key')} and ${counted(rate, 'operation')} a second`
+  return [
+    `This machine has the power of ${cores.toFixed(1)} free cores. The run has ${size}.`,
+    ...(slowsDown ? ['The clients slow down while nodes start or copy buckets. --rate sets a fixed rate.'] : []),
+  ]
+}
+
 export function conclusionLines(record: RunRecord, report: WrittenReport, style: ChalkInstance): string[] {
   const {verdict, reasons, checks, command, resume} = record
   const colour = {pass: style.green, violation: style.red, void: style.yellow}[verdict]
@@ -71,9 +84,9 @@ export function summary(record: RunRecord): string {
   return `${counted(violations, 'violation')} in ${formatCount(operationCount(totals))} checked operations under ${counted(fired, 'fault')}`
 }
 
-/** Shortens a reason for the terminal. The report has the full text. */
+/** Shortens a reason for the terminal, between two words. The report has the full text. */
 function clip(text: string): string {
-  return text.length > REASON_CHARS ? `${text.slice(0, REASON_CHARS)}...` : text
+  return text.length > REASON_CHARS ? `${text.slice(0, REASON_CHARS).replace(/ \S*$/, '')} ...` : text
 }
 
 function checkLine(check: Check, style: ChalkInstance): string {

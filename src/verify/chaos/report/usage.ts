@@ -7,19 +7,21 @@ import type {RunRecord} from '../run-record.ts'
 
 /** The colours of the processes. Red is left out, because it means wrong. */
 const STYLES = ['grey', 'blue', 'orange', 'g-pauses', 'g-network', 'g-members', 'g-datalog', 'g-processes', 'ink']
+const CPU = {field: 'cpuPercent', name: 'CPU time of the main thread', unit: ' %'} as const
 const LONG_OUTAGE_MS = 5_000
 
 export function usageCharts({usage = [], durationMs}: RunRecord): Markup | null {
   const processes = [...Map.groupBy(usage, ({name}) => name)]
   if (!processes.some(([, rows]) => rows.length > 1)) return null
   const styleOf = (i: number): string => STYLES[i % STYLES.length]!
-  const charts = MEASURES.map(({field, name: label, unit}) => {
+  const charts = [CPU, ...MEASURES].flatMap(({field, name: label, unit}) => {
     const series = processes
       .map(([name, rows], i) => {
-        const points = rows.map((row) => [row.atMs, row[field]] as const)
+        const points = rows.flatMap((row) => (row[field] === undefined ? [] : [[row.atMs, row[field]] as const]))
         return {name, style: styleOf(i), join: 'max' as const, points}
       })
       .filter(({points}) => points.some(([, value]) => value > 0))
+    if (series.length === 0) return []
     const title = label[0]!.toUpperCase() + label.slice(1)
     const format = (value: number): string => `${count(value)}${unit}`
     return markup`<h3>${title}</h3>

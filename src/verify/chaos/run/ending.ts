@@ -42,7 +42,8 @@ export async function healAll({driver, prefix}: Ending, patienceMs: number): Pro
   // A fault that does not end in time is a problem of the cluster or of the tester. The run is inconclusive at best.
   const isOver = await endsWithin(patienceMs, driver.heal())
   const beganMs = performance.now()
-  const stuck = await writeAll(driver, keys, timeoutMs)
+  const isLate = deadlineOf(driver, timeoutMs)
+  const stuck = await writeAll(driver, keys, isLate)
   const tookMs = performance.now() - beganMs
   const target = `target ${seconds(CHAOS_WRITABLE_TARGET_MS)}${tookMs > CHAOS_WRITABLE_TARGET_MS ? ': missed' : ''}`
   const writable: Check = {
@@ -54,22 +55,32 @@ export async function healAll({driver, prefix}: Ending, patienceMs: number): Pro
         ? `all ${formatCount(BUCKET_COUNT)} after ${seconds(tookMs)}, ${target}`
         : `${formatCount(stuck.length)} buckets accepted no write within ${seconds(timeoutMs)}`,
   }
-  const left = await ailmentsLeft(driver, beganMs + timeoutMs)
+  const left = await ailmentsLeft(driver, isLate)
   const healed: Check = {
     what: 'the cluster heals: all nodes are members, all buckets have their copies, no bucket is moving',
     result: left.length === 0 ? 'ok' : 'wrong',
-    detail: left.length === 0 ? `after ${seconds(performance.now() - beganMs)}` : left.slice(0, NAMES_MAX).join('; '),
+    detail: left.length === 0 ? `after ${seconds(performance.now() - beganMs)}` : left.slice(0, NAMES_MAX).join(' '),
   }
   if (isOver) return [writable, healed]
   const late = `some are still active after ${seconds(patienceMs)}`
   return [writable, healed, {what: 'the tester can end all faults', result: 'missed', detail: late}]
 }
 
-/** Polls until the cluster is healthy, and returns the problems that remain at `untilMs` (on performance.now()). */
-async function ailmentsLeft(driver: Driver, untilMs: number): Promise<string[]> {
+/**
+ * Returns a function that says whether the cluster has had its time. The time in which a process got no CPU does not
+ * count. If the machine never recovers, the limit on all final checks ends the run as inconclusive.
+ */
+export function deadlineOf({stalls}: Pick<Driver, 'stalls'>, timeoutMs: number): () => boolean {
+  const unstalledMs = (): number => performance.now() - (stalls?.totalMs ?? 0)
+  const untilMs = unstalledMs() + timeoutMs
+  return () => unstalledMs() > untilMs
+}
+
+/** Polls until the cluster is healthy, and returns the problems that remain when the time is up. */
+async function ailmentsLeft(driver: Driver, isLate: () => boolean): Promise<string[]> {
   for (;;) {
     const ailments = await driver.ailments().catch((error: unknown) => [(error as Error).message])
-    if (ailments.length === 0 || performance.now() > untilMs) return ailments
+    if (ailments.length === 0 || isLate()) return ailments
     await pause(POLL_MS)
   }
 }

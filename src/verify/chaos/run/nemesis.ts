@@ -8,7 +8,7 @@
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {Clock} from '../../workload/types.ts'
-import type {Driver, FaultKind, FaultRecord} from '../driver.ts'
+import {isProof, type Driver, type FaultKind, type FaultRecord} from '../driver.ts'
 
 /** One time in so many two faults begin at once. */
 const TWO_AT_ONCE = 4
@@ -37,8 +37,7 @@ export class Nemesis {
   #line: FaultKind[] = []
   /** The last time that some kind fired for the first time, or else the start of the run. */
   #newsMs: number
-  /** For each kind, the first fault that has not failed, or else the latest attempt. */
-  readonly #tried = new Map<FaultKind, FaultRecord>()
+  readonly #fired: FaultRecord[] = []
   #isStopped = false
   #busy: Promise<void> = Promise.resolve()
 
@@ -48,11 +47,11 @@ export class Nemesis {
   }
 
   /**
-   * The kinds that have not fired yet, or only failed. An active fault counts as fired, because a failure shows only at
-   * its end.
+   * The kinds that have not fired yet, or only failed or fell into a stall. An active fault counts as fired, because a
+   * failure shows only at its end.
    */
   get missing(): readonly FaultKind[] {
-    return this.#o.kinds.filter((kind) => this.#tried.get(kind)?.error !== '')
+    return this.#o.kinds.filter((kind) => !this.#fired.some((fault) => fault.kind === kind && isProof(fault)))
   }
 
   start(): void {
@@ -124,7 +123,7 @@ export class Nemesis {
       const record = await driver.inject(kind, random)
       if (record === null) return false
       this.#o.event(`${kind}: ${record.note === '' ? record.places.join(', ') : record.note}`)
-      if (this.#tried.get(kind)?.error !== '') this.#tried.set(kind, record)
+      this.#fired.push(record)
       return true
     } catch (error) {
       this.#o.event(`${kind} could not be injected: ${(error as Error).message}`)

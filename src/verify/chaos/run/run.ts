@@ -26,6 +26,8 @@ import {compareCopies, countCrashes, decided, healAll, readBack, seconds, type E
 import {gatherEvidence, type ViolationEvidence} from './evidence.ts'
 import {Meter} from '../clients/meter.ts'
 import {Nemesis} from './nemesis.ts'
+import {Pace} from './pace.ts'
+import {checkIdle} from './idle-check.ts'
 import {untilOver} from './overtime.ts'
 import {judgeRun} from './verdict.ts'
 import type {CheckerTotals, Finding} from '../../checker/history.ts'
@@ -64,6 +66,7 @@ export class ChaosRun {
   readonly #meter: Meter
   readonly #service: Service
   readonly #sampler: Sampler
+  readonly #pace: Pace
   readonly #workload: Workload
   readonly #clients = new Set<ChaosClient>()
   readonly #random: Prng
@@ -93,7 +96,9 @@ export class ChaosRun {
     this.#random = new Prng(settings.seed + earlierCount)
     this.#meter = new Meter(driver)
     this.#service = new Service(options)
+    this.#pace = new Pace(driver, settings, () => clock.now())
     const sampled = (): void => {
+      if (this.#phase === 'running') this.#pace.count()
       this.#workload.advance()
       this.#service.advance()
     }
@@ -107,7 +112,7 @@ export class ChaosRun {
       ttlSlackMs: () => TTL_SLACK_MS + (driver.clocksApartMs ?? 0),
       choice: 'skewed',
       isSteady: true,
-      mustWait: () => driver.isResting === true || this.#isCheckerBehind(),
+      mustWait: () => this.#pace.skipsTurn() || this.#isCheckerBehind(),
     } as const
     const makeClient = (): ChaosClient => this.#makeClient(undefined)
     this.#workload = new Workload(clock, this.#random.fork(), makeClient, this.#judge, shape, (ended) => {
@@ -194,6 +199,7 @@ export class ChaosRun {
     const why = await untilOver(nemesis, overtime)
     this.#workedMs = clock.now() - this.#workBeganMs
     this.#isPausing = why === PAUSED
+    this.#service.endFaults()
     await endsWithin(this.#patienceMs, nemesis.stop())
     if (this.#mustPreserve()) return this.#preserve()
     if (why !== 'over' && !this.#isPausing) return this.#leaveEarly(why)
@@ -235,7 +241,9 @@ export class ChaosRun {
     this.#note(...(await readBack(ending)))
     this.#service.close()
     // A value may expire before its writer gets the reply, so its expiry is recorded a whole TTL after the reply.
-    await new Promise<void>((resolve) => clock.after(this.#workload.expiryNotedMs, resolve))
+    const expired = new Promise<void>((resolve) => clock.after(this.#workload.expiryNotedMs, resolve))
+    this.#note(await checkIdle(driver))
+    await expired
     this.#workload.advance()
     if (this.#isBroken()) return
     this.#note(await compareCopies(ending), ...((await sitting?.checkEarlierKeys('end')) ?? []))
@@ -311,8 +319,7 @@ export class ChaosRun {
       checks: this.#checks,
       totals,
       faults: seen.faults,
-      rate: settings.rate,
-      workedMs: this.#workedMs,
+      askedCount: this.#pace.askedCount,
       cutShort: this.#cutShort,
     }
     const judged = judgeRun({...proof, kinds: this.#isPausing ? [] : settings.faults})

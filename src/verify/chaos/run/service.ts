@@ -55,6 +55,11 @@ export class Service {
     this.#outages?.advance()
   }
 
+  /** Call this when no more faults begin. A stall from then on cannot be made up for. */
+  endFaults(): void {
+    if (this.#outages) this.#outages.marksFaults = false
+  }
+
   /** Call this before the tester freezes or stops the nodes. */
   close(): void {
     this.subscribers?.close()

@@ -1,18 +1,21 @@
 /**
- * Notes the memory, disk and open files of the tester and of every process that it runs. Without /proc it knows only
- * the tester's memory and the disks.
+ * Notes the CPU time, memory, disk and open files of the tester and of every process that it runs. Without /proc it
+ * knows only the tester's memory and the disks.
  */
 import {lstat, readdir, readFile} from 'node:fs/promises'
 import {join} from 'node:path'
+import {TESTER} from '../outages/stalls.ts'
+import {threadTimes} from '../thread-times.ts'
 import type {Driver, Place} from '../driver.ts'
 import type {Usage} from '../run-record.ts'
 
-const TESTER = 'tester'
 const MB = 2 ** 20
 
 export class UsageLog {
   readonly rows: Usage[] = []
   readonly #driver: Driver
+  /** By name: the last reading of the CPU time. */
+  readonly #ran = new Map<string, {readonly pid: number; readonly atMs: number; readonly ranMs: number}>()
 
   constructor(driver: Driver) {
     this.#driver = driver
@@ -24,13 +27,22 @@ export class UsageLog {
   }
 
   async look(atMs: number): Promise<void> {
-    this.rows.push({name: TESTER, atMs, memoryMb: residentMb(), diskMb: 0, files: await openFiles(process.pid)})
+    const own = {name: TESTER, atMs, memoryMb: residentMb(), diskMb: 0, ...this.#cpuOf(TESTER, process.pid)}
+    this.rows.push({...own, files: await openFiles(process.pid)})
     const {places, proxies = []} = this.#driver
     for (const place of [...places, ...proxies]) {
       // A process that starts or ends just now would look small.
       const usage = place.state === 'up' ? await usageOf(place) : null
-      if (usage !== null && place.state === 'up') this.rows.push({...usage, atMs})
+      if (usage !== null && place.state === 'up')
+        this.rows.push({...usage, atMs, ...this.#cpuOf(place.name, place.pid!)})
     }
+  }
+
+  #cpuOf(name: string, pid: number): Pick<Usage, 'cpuPercent'> {
+    const [last, ranMs, atMs] = [this.#ran.get(name), threadTimes(pid)?.ranMs, performance.now()]
+    if (ranMs === undefined) return {}
+    this.#ran.set(name, {pid, atMs, ranMs})
+    return last?.pid === pid ? {cpuPercent: Math.round((100 * (ranMs - last.ranMs)) / (atMs - last.atMs))} : {}
   }
 }
 

@@ -5,11 +5,14 @@
  */
 import {CHAOS_OPERATIONS_MIN} from '../limits.ts'
 import type {CheckerTotals, Finding} from '../../checker/history.ts'
-import type {FaultKind, FaultRecord} from '../driver.ts'
+import {isProof, type FaultKind, type FaultRecord} from '../driver.ts'
 import type {Check, Verdict} from '../run-record.ts'
 
-/** A run is inconclusive if less than this share of the requested rate got good answers. */
-const CHAOS_RATE_SHARE_MIN = 0.05
+/**
+ * A run is inconclusive if less than this share of the requested operations got good answers. Faults take up much of a
+ * run, and a client that waits for a silent node does nothing else.
+ */
+const CHAOS_RATE_SHARE_MIN = 0.25
 
 export interface Evidence {
   readonly findings: readonly Finding[]
@@ -18,9 +21,8 @@ export interface Evidence {
   /** The requested kinds of fault, and the faults that were injected. */
   readonly kinds: readonly FaultKind[]
   readonly faults: readonly FaultRecord[]
-  /** The requested operations per second of all clients together, and how long the clients worked. */
-  readonly rate: number
-  readonly workedMs: number
+  /** The number of operations that the clients were asked for. */
+  readonly askedCount: number
   /** Why the run ended early, or ''. */
   readonly cutShort: string
 }
@@ -40,15 +42,20 @@ function wrongs({findings, checks}: Evidence): string[] {
   return [...found, ...failed]
 }
 
-function voids({checks, totals, kinds, faults, rate, workedMs, cutShort}: Evidence): string[] {
+function voids({checks, totals, kinds, faults, askedCount, cutShort}: Evidence): string[] {
   const reasons: string[] = cutShort === '' ? [] : [cutShort]
   for (const {what, result, detail} of checks)
     if (result === 'missed') reasons.push(`could not be checked: ${what}. ${detail}`)
-  const wanted = Math.max(CHAOS_OPERATIONS_MIN, Math.round(CHAOS_RATE_SHARE_MIN * rate * (workedMs / 1000)))
+  const wanted = Math.max(CHAOS_OPERATIONS_MIN, Math.round(CHAOS_RATE_SHARE_MIN * askedCount))
   if (totals.ok < wanted) reasons.push(`only ${totals.ok} operations were answered; a pass needs at least ${wanted}`)
   if (totals.reads === 0) reasons.push('no read was answered')
   const fired = new Set(faults.filter(({error}) => error === '').map(({kind}) => kind))
   const silent = kinds.filter((kind) => !fired.has(kind))
   if (silent.length > 0) reasons.push(`these faults never took place: ${silent.join(', ')}`)
+  const stalled = kinds.filter(
+    (kind) => fired.has(kind) && !faults.some((fault) => fault.kind === kind && isProof(fault)),
+  )
+  if (stalled.length > 0)
+    reasons.push(`the machine was overloaded each time during these faults: ${stalled.join(', ')}`)
   return reasons
 }

@@ -11,6 +11,9 @@ const PAUSE_MS = 20
 /** All writes at once would hold up the clients, and the links between the nodes, which pass through this thread. */
 const IN_FLIGHT_MAX = 512
 
+/** The keys expire at once, because a node that has most of the buckets may have no room for all of them. */
+const KEPT_MS = 50
+
 /** One key for each bucket. */
 export function bucketKeys(prefix: string): readonly string[] {
   const keys: string[] = Array.from({length: BUCKET_COUNT}, () => '')
@@ -27,18 +30,17 @@ export function bucketKeys(prefix: string): readonly string[] {
 }
 
 /**
- * Writes each key, and retries those that are refused. Resolves to the keys that were not written within `timeoutMs`.
+ * Writes each key, and retries those that are refused. Resolves to the keys that were not written in time.
  */
 export async function writeAll(
   driver: Pick<Driver, 'addresses' | 'access'>,
   keys: readonly string[],
-  timeoutMs: number,
+  isLate: () => boolean,
 ): Promise<readonly string[]> {
-  const until = performance.now() + timeoutMs
   let left = keys
   let client: Router | null = null
   try {
-    while (left.length > 0 && performance.now() < until) {
+    while (left.length > 0 && !isLate()) {
       client ??= await open(driver)
       const refused: string[] = client ? await writeOnce(client, left) : [...left]
       if (refused.length > 0) {
@@ -73,7 +75,7 @@ async function writeOnce(client: Router, keys: readonly string[]): Promise<strin
   let hasFailed = false
   const write = async (): Promise<void> => {
     for (const key of left) {
-      const reply = await client.send(['SET', key, '1'], key).catch(() => null)
+      const reply = await client.send(['SET', key, '1', 'PX', KEPT_MS], key).catch(() => null)
       if (reply === null || isError(reply)) refused.push(key)
       // A node that hangs would cost a timeout for each further key. All writers stop, because the few that were left
       // would take minutes for the remaining keys.

@@ -1,8 +1,9 @@
 import {describe, expect, test} from 'vitest'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {excusesFrom, STALL, type Excuse} from '../../../../src/verify/chaos/outages/excuses.ts'
-import {CALM, cutOff, killed, NODES, NOW_MS, since, stopped} from './record.ts'
-import {EVERY_BUCKET, type Moment, type Period} from '../../../../src/verify/chaos/outages/moments.ts'
+import {CALM, cutOff, delayed, killed, NODES, NOW_MS, since, stopped} from './record.ts'
+import {EVERY_BUCKET, type Moment} from '../../../../src/verify/chaos/outages/moments.ts'
+import {TESTER, type Stall} from '../../../../src/verify/chaos/outages/stalls.ts'
 import type {Trouble} from '../../../../src/verify/chaos/outages/trouble.ts'
 
 type Port = Trouble['port']
@@ -23,12 +24,13 @@ const OOM = error('OOM command not allowed', 5_000)
 const CLOSED: Seen = {kind: 'closed'}
 const GAP: Seen = {kind: 'gap', bucket: null}
 const DROPPED: Seen = {kind: 'closed', bucket: null, isSubscriber: true}
+const LOST_COPY: Seen = {kind: 'drop', entries: ['n2', 'n1']}
 const PUBLISH: Seen = {...unknown(1_000, 'PUBLISH'), bucket: null}
 const NO_COPY = cutOff('n1', 'n2')
 const TWO_MASTERS = [since(900, killed('n1')), since(400, {...killed('n1', 'n2'), copiesOf: () => ['n2', 'n3']})]
 
 /** The client uses n5 or p1. A message goes from n5 to n4. */
-function judge(port: Port, [seen, ...moments]: Story, stalls: Period[] = []): Excuse | null {
+function judge(port: Port, [seen, ...moments]: Story, stalls: Stall[] = []): Excuse | null {
   const entries = port === 'proxy' ? ['p1'] : seen.kind === 'gap' ? ['n5', 'n4'] : ['n5']
   const usual = {kind: 'error', commands: [], text: '', bucket: 1, beganMs: NOW_MS, endedMs: NOW_MS} as const
   return excusesFrom([CALM, ...moments], stalls)({...usual, port, entries, ...seen})
@@ -89,7 +91,7 @@ test.each<[Excuse, string, number, Port[], (ms: number) => Story]>([
   ['a busy master', 'a last wait', 13_000, ALL, into(wait(2_000), {busy: ['n1']})],
   ['a busy replica', 'a last wait', 5_000, ALL, into(wait(2_000), {busy: ['n2']})],
   ['a throttled link', 'a wait after it', 3_000, ALL, after(wait(2_000), {throttled: ['n2']})],
-  ['a delayed link', 'a wait at 100 ms', 2_600, ALL, waitIn({delayMs: 100})],
+  ['a delayed link', 'a wait at 100 ms', 2_600, ALL, waitIn(delayed('n1', 100))],
   ["a fault of the client's node", 'an error after it', 2_000, DIRECT, after(REFUSED, cutOff('n5'))],
   [
     'a fault between publisher and subscriber',
@@ -118,6 +120,41 @@ test.each<[Excuse, string, number, Port[], (ms: number) => Story]>([
     (ms) => [unknown(900 - ms), ...TWO_MASTERS],
   ],
   ['the request outlived a busy master', 'an error', 12_000, HIDING, into(GAVE_UP, {busy: ['n1']})],
+  ['a fault of a copy or its master', 'the loss of that copy', 13_999, ALL, after(LOST_COPY, {paused: ['n2']})],
+  [
+    'a redirect to a silent master',
+    'a timeout',
+    2_000,
+    ['cluster'],
+    (ms) => [wait(2_010), since(2_010 + ms, {paused: ['n1']})],
+  ],
+  [
+    'no copy has room on its disk',
+    'MISCONF when the second disk fills up after the first has room again',
+    3_000,
+    ALL,
+    (ms) => [NO_DISK, since(9_000, {full: ['n1']}), since(ms), since(500, {full: ['n2']})],
+  ],
+  [
+    'no copy has room on its disk',
+    'MISCONF while a busy node has not reopened its journal',
+    7_000,
+    ALL,
+    (ms) => [
+      NO_DISK,
+      since(9_000, {full: ['n1']}),
+      since(ms, {busy: ['n1']}),
+      since(ms - 4_000),
+      since(500, {full: ['n2']}),
+    ],
+  ],
+  [
+    'the wait for a newer copy',
+    'giving up after one copy has restarted while the other is cut off',
+    12_500,
+    HIDING,
+    (ms) => [GAVE_UP, since(30_000, {...killed('n1'), ...cutOff('n2')}), since(ms, cutOff('n2'))],
+  ],
   ['a read outlived two nodes', 'an error', 499, ['proxy'], into(unknown(0, 'GET'), killed('n4', 'n5'))],
   ['an administrative command was in flight', 'an error', 2_000, ['proxy'], into(unknown(0, 'CLIENT'), killed('n4'))],
 ])('"%s" excuses %s for %i ms, and no longer', (excuse, _, limitMs, ports, story) => {
@@ -154,8 +191,12 @@ test.each<[string, Port[], Story]>([
   ['a proxy that does not wait in an outage', ['proxy'], [REFUSED, since(9_000, NO_COPY)]],
   ['giving up on a busy master', HIDING, [GAVE_UP, since(5_000, {busy: ['n1']})]],
   ['giving up on a throttled master', HIDING, [GAVE_UP, since(6_000, {throttled: ['n1']})]],
-  ['an error on a delayed link', ALL, [GAVE_UP, since(6_000, {delayMs: 250})]],
+  ['an error on a delayed link', ALL, [GAVE_UP, since(6_000, delayed('n1', 250))]],
   ['a wait while an unrelated node is throttled', DIRECT, [wait(2_000), since(6_000, {throttled: ['n4']})]],
+  ['a wait while an unrelated node is busy', DIRECT, [wait(2_000), since(4_900, {busy: ['n4']})]],
+  ['a wait while the links of an unrelated node are delayed', DIRECT, [wait(2_000), since(6_000, delayed('n4', 200))]],
+  ['the loss of a copy without a fault', ALL, [LOST_COPY]],
+  ['the loss of a copy when a third node dies', ALL, [LOST_COPY, since(500, killed('n4'))]],
   ['a lost write when two other nodes die', ['proxy'], [unknown(60), since(50, killed('n4', 'n5'))]],
   ['a lost read when one node dies', ['proxy'], [unknown(60, 'GET'), since(50, killed('n4'))]],
   ['MISCONF of one master that syncs always', ALL, [NO_DISK, since(100, {full: ['n1'], syncsAlways: true})]],
@@ -174,18 +215,77 @@ test.each<[string, Partial<Moment>]>([
   ['the proxy reaches no node', {cut: NODES.map((name) => ['p1', name])}],
   ['the last copy stops', {...killed('n2'), stopping: ['n1']}],
   ['the last copy is throttled', {...killed('n2'), throttled: ['n1']}],
+  [
+    'the only copy reaches most voters, but not the leader',
+    {
+      copiesOf: () => ['n1'],
+      cut: [
+        ['n1', 'n3'],
+        ['n2', 'n3'],
+      ],
+      ...killed('n2'),
+    },
+  ],
+  [
+    'only the data-log node and a stopping node run',
+    {running: ['n1', 'log'], stopping: ['n1'], voters: ['n1', 'log'], copiesOf: () => []},
+  ],
   ['too few voters can write', {...killed('n4', 'n5'), full: ['n3']}],
   ['too few voters are free to vote', {...killed('n4', 'n5'), busy: ['n3']}],
 ])('it is an outage if %s', (_, fault) => {
   expect(judge('proxy', [GAVE_UP, since(5_000, fault)])).toBe('no copy with a majority')
 })
 
-test.each(ALL)('a stall leaves open only what it can have caused, on the %s port', (port) => {
-  const stalls = [{beganMs: NOW_MS - 3_000, endedMs: NOW_MS - 2_000}]
-  expect(judge(port, [wait(4_000)], stalls)).toBe(STALL)
-  expect(judge(port, [wait(4_001)], stalls)).toBeNull()
-  expect(judge(port, [OOM], stalls)).toBeNull()
-  expect(judge(port, [NO_DISK], stalls)).toBeNull()
+test.each<[string, Partial<Moment>]>([
+  ['receives a copy', {receivers: ['n4']}],
+  ['is needed for the majority', {...stopped('n2'), voters: ['n2', 'n3', 'n4']}],
+])('a busy node excuses a wait if it %s', (_, state) => {
+  expect(judge('cluster', [wait(2_000), since(4_900, {...state, busy: ['n4']})])).not.toBeNull()
+})
+
+test('a master whose links are throttled counts as one of two that a request has outlived', () => {
+  const second = since(400, {throttled: ['n1'], ...killed('n2'), copiesOf: () => ['n2', 'n3']})
+  expect(judge('proxy', [unknown(900), since(900, {throttled: ['n1']}), second])).toBe(
+    'the request outlived two masters',
+  )
+})
+
+describe('a stall', () => {
+  const stall = (name: string, agoMs: number, ms = 1_000): Stall => ({
+    name,
+    beganMs: NOW_MS - agoMs,
+    endedMs: NOW_MS - agoMs + ms,
+  })
+
+  test.each(ALL)('excuses only what it can have caused, on the %s port', (port) => {
+    const stalls = [stall(TESTER, 3_000)]
+    expect(judge(port, [wait(4_000)], stalls)).toBe(STALL)
+    expect(judge(port, [wait(4_001)], stalls)).toBeNull()
+    expect(judge(port, [OOM], stalls)).toBeNull()
+    expect(judge(port, [NO_DISK], stalls)).toBeNull()
+  })
+
+  test("excuses a wait only if it has hit a copy, the leader or the client's node", () => {
+    const excused = [...NODES, 'p1'].filter((name) => judge('standalone', [wait(2_000)], [stall(name, 2_000)]))
+    expect(excused).toEqual(['n1', 'n2', 'n3', 'n5'])
+  })
+
+  test('of the other proxy, or of a node that starts, excuses nothing behind a proxy', () => {
+    const story: Story = [wait(2_000), since(9_000, {starting: ['n4']})]
+    expect(['p1', 'p2', 'n4'].map((name) => judge('proxy', story, [stall(name, 2_000)]))).toEqual([STALL, null, null])
+  })
+
+  test('of one second in every three does not excuse an outage of 14 s', () => {
+    const stalls = [14, 11, 8, 5, 2].map((seconds) => stall('n1', 1_000 * seconds))
+    expect(judge('proxy', [wait(14_000)], stalls)).toBeNull()
+    expect(judge('proxy', [GAVE_UP], stalls)).toBeNull()
+  })
+
+  test('delays the errors of requests that outlive a busy master by its own length', () => {
+    const story = (ms: number): Story => [GAVE_UP, since(ms, {busy: ['n1']})]
+    expect(judge('proxy', story(13_000), [stall(TESTER, 9_000)])).toBe(STALL)
+    expect(judge('proxy', story(13_001), [stall(TESTER, 9_000)])).toBeNull()
+  })
 })
 
 test('the outage of another bucket excuses only a search, which needs every bucket', () => {

@@ -1,14 +1,16 @@
 import {expect, test, vi} from 'vitest'
 import {OutageWatch} from '../../../../src/verify/chaos/outages/outage-watch.ts'
-import {Stalls} from '../../../../src/verify/chaos/outages/stalls.ts'
+import {Stalls, TESTER, type Stall} from '../../../../src/verify/chaos/outages/stalls.ts'
 import {CALM, killed, NOW_MS, since} from './record.ts'
-import type {Moment, Period} from '../../../../src/verify/chaos/outages/moments.ts'
+import type {FaultRecord} from '../../../../src/verify/chaos/driver.ts'
+import type {Moment} from '../../../../src/verify/chaos/outages/moments.ts'
 
 const address = {host: '127.0.0.1', port: 1}
 const SLOW = {kind: 'wait', commands: ['GET'], text: 'late', addresses: [address], bucket: 7, waitedMs: 2_000} as const
 
-function watchOf(moments: Moment[], stalls: Period[] = []): OutageWatch {
-  const driver = {faults: [], places: [{name: 'n5', address, state: 'up', pid: null} as const], moments, stalls}
+function watchOf(moments: Moment[], periods: Stall[] = [], faults: FaultRecord[] = []): OutageWatch {
+  const stalls = {periods, totalMs: 0}
+  const driver = {faults, places: [{name: 'n5', address, state: 'up', pid: null} as const], moments, stalls}
   return new OutageWatch(driver, 'cluster', {now: () => NOW_MS, wallMs: () => NOW_MS}, () => undefined)
 }
 
@@ -31,12 +33,30 @@ test('a fault counts although a client noticed it before the tester recorded it'
   expect(watch.check()).toMatchObject({result: 'ok', detail: '1 excused: a failover'})
 })
 
-test('a trouble in a stall is no pass, and hides no violation', () => {
-  const watch = watchOf([CALM], [{beganMs: NOW_MS - 2_000, endedMs: NOW_MS}])
+const STALLED = [{name: TESTER, beganMs: NOW_MS - 2_000, endedMs: NOW_MS}]
+
+test('a stall excuses a trouble, and hides no violation', () => {
+  const watch = watchOf([CALM], STALLED)
   watch.complain(SLOW)
-  expect(watch.check().result).toBe('missed')
+  expect(watch.check()).toMatchObject({result: 'ok', detail: '1 excused: a process on its route got no CPU'})
   watch.complain({...SLOW, waitedMs: 9_000})
   expect(watch.check().result).toBe('wrong')
+})
+
+test('a fault does not count if a trouble in its time needs a stall as its excuse', () => {
+  const faultUntil = (endedMs: number | null): FaultRecord => ({
+    kind: 'move',
+    places: [],
+    beganMs: 0,
+    endedMs,
+    note: '',
+    error: '',
+  })
+  const faults = [NOW_MS - 4_001, NOW_MS - 4_000, null].map(faultUntil)
+  const watch = watchOf([CALM], STALLED, faults)
+  watch.complain(SLOW)
+  watch.check()
+  expect(faults.map(({isInStall}) => isInStall)).toEqual([undefined, true, true])
 })
 
 test('the troubles of one route share one pass over the record, because judging them holds up all links', () => {
@@ -54,6 +74,21 @@ test.each([
   [50, 0.51, 1],
 ])('looks every %i ms at a process that waits for %d of the time find %i stalls', (everyMs, share, count) => {
   const stalls = new Stalls()
-  for (let atMs = 0; atMs < 3_000; atMs += everyMs) stalls.look(atMs, new Map([[1, share * atMs]]))
+  for (let atMs = 0; atMs < 3_000; atMs += everyMs) stalls.look(atMs, new Map([['n1', share * atMs]]))
   expect(stalls.periods).toHaveLength(count)
+})
+
+test('stalls name their processes, and time in which several overlap counts once', () => {
+  const stalls = new Stalls()
+  for (let atMs = 0; atMs <= 3_000; atMs += 50)
+    stalls.look(
+      atMs,
+      new Map([
+        ['n1', atMs],
+        ['n2', atMs],
+        ['n3', 0],
+      ]),
+    )
+  expect(stalls.periods).toEqual(['n1', 'n2'].map((name) => ({name, beganMs: 0, endedMs: 3_000})))
+  expect(stalls.totalMs).toBe(3_000)
 })

@@ -23,7 +23,9 @@ import {withCluster} from '../../../../cli/connection/connect.ts'
 import {formatAddress, type Address} from '../../../../base/address.ts'
 import type {Access} from '../../../../client/connection/access.ts'
 import type {CopyHash, Driver, FaultKind, FaultRecord, Place} from '../../driver.ts'
-import type {Moment, Period} from '../../outages/moments.ts'
+import type {Moment} from '../../outages/moments.ts'
+import type {Stalls} from '../../outages/stalls.ts'
+import type {Complaint} from '../../outages/trouble.ts'
 import type {Settings} from '../../settings.ts'
 import type {KvDriverOptions, KvFaultTools} from './kv-cluster.ts'
 
@@ -63,8 +65,12 @@ export class KvDriver implements Driver {
     return this.#momentLog.moments
   }
 
-  get stalls(): readonly Period[] {
-    return this.#momentLog.stalls.periods
+  get stalls(): Stalls {
+    return this.#momentLog.stalls
+  }
+
+  takeDrops(): readonly Complaint[] {
+    return this.#momentLog.drops.splice(0)
   }
 
   get faults(): readonly FaultRecord[] {

@@ -1,13 +1,16 @@
 /** Records each change in what the tester does to nodes and links, and in the newest cluster map. */
+import type {Address} from '../../../../base/address.ts'
 import {LEASE_MS_DEFAULT} from '../../../../constants.ts'
 import {pause} from '../../deadline.ts'
 import {CHAOS_RECORD_KEPT_MS} from '../../limits.ts'
 import {cached} from '../../outages/cached.ts'
-import {processorWaits, Stalls} from '../../outages/stalls.ts'
+import {Stalls, TESTER} from '../../outages/stalls.ts'
+import {threadTimes} from '../../thread-times.ts'
 import {eventsOf, stateOf} from './kv-states.ts'
 import {ReplicaRemovals} from './replica-removals.ts'
 import type {ClusterState} from '../../../../tools/cluster/cluster-state.ts'
 import type {Moment, Period} from '../../outages/moments.ts'
+import type {Complaint} from '../../outages/trouble.ts'
 import type {KvCluster} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
@@ -22,6 +25,8 @@ export class MomentLog {
   /** Oldest first. */
   readonly moments: Moment[] = []
   readonly stalls = new Stalls()
+  /** The copies that buckets have lost, until the driver takes them. */
+  readonly drops: Complaint[] = []
   readonly #cluster: KvCluster
   readonly #now: () => number
   /** By starting node: since when it has answered without LOADING. */
@@ -32,6 +37,9 @@ export class MomentLog {
   #term = -1
   #raft: Pick<Moment, 'leader' | 'voters'> = {leader: '', voters: []}
   #copiesOf: Moment['copiesOf'] = () => []
+  #receivers: readonly string[] = []
+  /** The first bucket of each range in the newest map. */
+  #firstBuckets: readonly number[] = []
   /** When the tester asked for the newest map that it has, and the ids of the members that are up in that map. */
   #mapSeen = {atMs: 0, up: new Set<string>()}
   #lastEventId = 0
@@ -102,26 +110,48 @@ export class MomentLog {
     }
   }
 
-  #learn({revision, term, leader, members, ranges}: ClusterState, from: KvPlace): void {
+  #learn(state: ClusterState, from: KvPlace): void {
+    const {revision, term, leader, members, ranges, moves} = state
     const nameOf = (id: string | null): string => this.#cluster.placeOf(id)?.name ?? ''
     const names = new Map(members.map(({slot, id}) => [slot, nameOf(id)]))
     this.#revision = revision
     const copiesIn = cached((range: Range | null) =>
       (range ? [range[2], ...range[3]] : []).flatMap((slot) => names.get(slot) ?? []),
     )
+    const before = this.#copiesOf
     this.#copiesOf = (bucket) => copiesIn(rangeOf(ranges, bucket))
+    this.#receivers = [...new Set(moves.map(({to}) => nameOf(to)))].filter(Boolean).sort()
+    this.#noteDrops(before, state)
     // The voters change without a new revision, and a follower may know older ones.
     if (term < this.#term || (term === this.#term && leader !== from.nodeId)) return
     this.#term = term
     this.#raft = {leader: nameOf(leader), voters: members.filter(({isVoter}) => isVoter).map(({id}) => nameOf(id))}
   }
 
+  #noteDrops(before: Moment['copiesOf'], {ranges, wantedCopies}: ClusterState): void {
+    const firstBuckets = ranges.map(([first]) => first)
+    const buckets = new Set([...this.#firstBuckets, ...firstBuckets])
+    this.#firstBuckets = firstBuckets
+    const addressOf = (name: string): Address[] =>
+      this.#cluster.places.flatMap((place) => (place.name === name ? place.address : []))
+    for (const {bucket, lost, master} of lostCopies(buckets, before, this.#copiesOf, wantedCopies)) {
+      const text = `the cluster map no longer has the copy on ${lost}`
+      const addresses = [lost, master].flatMap(addressOf)
+      this.drops.push({kind: 'drop', commands: [], text, addresses, bucket, waitedMs: 0})
+    }
+  }
+
   #record(): void {
     const nowMs = this.#now()
     const {places, proxies} = this.#cluster
-    const pids = [...places, ...proxies].flatMap(({pid, state}) => (state === 'paused' ? [] : (pid ?? [])))
-    this.stalls.look(nowMs, processorWaits([process.pid, ...pids]))
-    const moment = {...faultsOf(this.#cluster, this.#loadedMs, nowMs), ...this.#raft, copiesOf: this.#copiesOf}
+    const waits = new Map<string, number>()
+    for (const {name, pid, state} of [{name: TESTER, pid: process.pid, state: 'up'}, ...places, ...proxies]) {
+      const times = pid === null || state === 'paused' ? null : threadTimes(pid)
+      if (times) waits.set(name, times.waitedMs)
+    }
+    this.stalls.look(nowMs, waits)
+    const fromMap = {...this.#raft, receivers: this.#receivers, copiesOf: this.#copiesOf}
+    const moment = {...faultsOf(this.#cluster, this.#loadedMs, nowMs), ...fromMap}
     const text = JSON.stringify([moment, this.#revision])
     // The change happened at some time since the last look. A longer time than a lease is a stall, and excuses nothing.
     const atMs = Math.max(this.#last.atMs, nowMs - LEASE_MS_DEFAULT, this.moments.at(-1)?.atMs ?? 0)
@@ -158,12 +188,31 @@ export function dateLoss(
   }
 }
 
+/**
+ * The copies whose loss has left a bucket with fewer than it should have: one bucket for each pair of lost copy and
+ * master. A move takes a copy away only after it has added another. A copy without a name is one that the tester wiped.
+ */
+export function lostCopies(
+  buckets: Iterable<number>,
+  before: Moment['copiesOf'],
+  after: Moment['copiesOf'],
+  wantedCopies: number,
+): {bucket: number; lost: string; master: string}[] {
+  const found = new Map<string, {bucket: number; lost: string; master: string}>()
+  for (const bucket of buckets) {
+    const [had, has] = [before(bucket), after(bucket)]
+    if (has.length >= Math.min(had.length, wantedCopies) || had.includes('')) continue
+    for (const lost of had) if (!has.includes(lost)) found.set(`${lost} ${had[0]}`, {bucket, lost, master: had[0]!})
+  }
+  return [...found.values()]
+}
+
 /** The part of a moment that the tester knows without asking a node. */
 export function faultsOf(
   {places, network, fsync}: Pick<KvCluster, 'places' | 'network' | 'fsync'>,
   loadedMs: ReadonlyMap<string, number>,
   nowMs: number,
-): Omit<Moment, 'atMs' | 'leader' | 'voters' | 'copiesOf'> {
+): Omit<Moment, 'atMs' | 'leader' | 'voters' | 'receivers' | 'copiesOf'> {
   const names = (isSo: (place: KvPlace) => boolean): string[] => places.filter(isSo).map(({name}) => name)
   return {
     running: names(({name, state, isKilled}) =>
@@ -180,7 +229,7 @@ export function faultsOf(
     syncsAlways: fsync === 'always',
     throttled: network.throttledNames(),
     cut: network.heldLinks(),
-    delayMs: network.longestDelayMs,
+    delays: network.delayedLinks(),
   }
 }
 

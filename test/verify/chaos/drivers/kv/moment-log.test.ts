@@ -1,5 +1,5 @@
 import {expect, test} from 'vitest'
-import {dateLoss, faultsOf} from '../../../../../src/verify/chaos/drivers/kv/moment-log.ts'
+import {dateLoss, lostCopies, faultsOf} from '../../../../../src/verify/chaos/drivers/kv/moment-log.ts'
 import {Network} from '../../../../../src/verify/chaos/drivers/proxy.ts'
 import {excusesFrom} from '../../../../../src/verify/chaos/outages/excuses.ts'
 import {CALM, NOW_MS, since} from '../../outages/record.ts'
@@ -32,4 +32,20 @@ test('a replica that one master has removed keeps its copies of other masters un
     [200, 'n1', 'n3,n2'],
     [0, 'n1', 'n3'],
   ])
+})
+
+test.each<[string, string[], string[], string[]]>([
+  ['a dropped replica is', ['n1', 'n2'], ['n1'], ['n2']],
+  ['a failed master is', ['n1', 'n2'], ['n2'], ['n1']],
+  ['the surplus copy after a move is not', ['n1', 'n2', 'n3'], ['n1', 'n3'], []],
+  ['a copy that another has replaced is not', ['n1', 'n2'], ['n1', 'n3'], []],
+  ['the copy of a wiped node is not', ['n1', ''], ['n1'], []],
+])('%s a lost copy', (_, before, after, names) => {
+  const found = lostCopies(
+    [1, 2],
+    () => before,
+    () => after,
+    2,
+  )
+  expect(found.map(({lost}) => lost)).toEqual(names)
 })
