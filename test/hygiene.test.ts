@@ -12,7 +12,6 @@ const SOURCE_LINES_MAX = 375
 const FOLDER_FILES_MAX = 25
 /** Longer files, each with the reason why it is one idea. */
 const LONG_FILES: Readonly<Record<string, string>> = {
-    'every way in which the cluster core begins, ends and begins again, beside what it is given and asks for',
   'src/core/cluster/map/cluster-map.ts': 'every entry of the agreed log and its condition',
   'src/node/clients/connection.ts':
     'one state machine on the hot path: a session is served, waits, is answered and ends',
