@@ -8,7 +8,7 @@ test.each([
   ['a timer of the clock', 'clock', `startClock().after(${FOREVER_MS}, () => {})`],
   ['a step that hangs', 'deadline', `endsWithin(${FOREVER_MS}, new Promise(() => {}))`],
   ['a cluster that does not get well', 'drivers/cluster', `untilWell(async () => ['ill'], () => 0, ${FOREVER_MS})`],
-  ['buckets that take no write', 'run/writable-buckets', `writeAll({addresses: () => []}, ['a'], ${FOREVER_MS})`],
+  ['buckets that take no write', 'run/writable-buckets', "writeAll({addresses: () => []}, ['a'], () => false)"],
 ])('%s', async (_, file, call) => {
   const name = call.slice(0, call.indexOf('('))
   const source = `import {${name}} from '${new URL(`../../../src/verify/chaos/${file}.ts`, import.meta.url).href}'; void ${call}`

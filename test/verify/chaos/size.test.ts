@@ -7,6 +7,7 @@ import {planChaos} from '../../../src/verify/chaos/plan.ts'
 import {sizeLines} from '../../../src/verify/chaos/report/conclusion.ts'
 import {checkIdle} from '../../../src/verify/chaos/run/idle-check.ts'
 import {Pace} from '../../../src/verify/chaos/run/pace.ts'
+import {needsPrograms} from '../../support/programs.ts'
 import {CALM} from './outages/record.ts'
 import type {Place} from '../../../src/verify/chaos/driver.ts'
 import type {ChaosFlags} from '../../../src/verify/chaos/flags.ts'
@@ -68,7 +69,8 @@ describe('the pace of the clients', () => {
   })
 })
 
-test.runIf(process.platform === 'linux')('a process that spins fails the final checks', {tags: ['ci']}, async () => {
+test('a process that spins fails the final checks', {tags: ['ci']}, async () => {
+  needsPrograms('Linux')
   const placeOf = async (name: string, script: string): Promise<Place> => {
     const child = spawn(process.execPath, ['-e', `console.log('started'); ${script}`])
     onTestFinished(() => void child.kill('SIGKILL'))
