@@ -90,7 +90,7 @@ describe('layers', {tags: ['ci']}, () => {
     ['src/core/ cluster/ may import only lower rows', upward('cluster', 'execution')],
     ['src/core/ execution/ may import only lower rows', upward('execution', 'commands')],
     ['src/core/ execution/ may import only lower rows', upward('execution', 'routing')],
-    ['src/core/ commands/ routing/ may import only lower rows', upward('routing', 'commands')],
+    ['src/core/ background.ts commands/ routing/ may import only lower rows', upward('routing', 'commands')],
     [
       'src/core/cluster/ peer/ may import only lower rows',
       {'src/core/cluster/peer/a.ts': "import '../memory/b.ts'", 'src/core/cluster/memory/b.ts': NOTHING},

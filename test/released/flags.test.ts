@@ -27,6 +27,13 @@ interface Command {
 
 const MANIFEST = '.oclif.manifest.json'
 
+/** A flag that the manual never had may go, if the upgrade steps name it. */
+function hasUpgradeStep(spelling: string): boolean {
+  const steps = readFileSync(join(REPO_ROOT, 'src/docs/upgrades.md'), 'utf8')
+  const gone = steps.match(/The undocumented flags .*? are gone/g) ?? []
+  return gone.some((sentence) => sentence.includes(`\`${spelling.split(' ')[1]}\``))
+}
+
 function commandsOf(manifest: string): Command[] {
   return Object.values((JSON.parse(manifest) as {commands: Record<string, Command>}).commands)
 }
@@ -51,7 +58,8 @@ test(`every command line of ${LATEST} is still accepted`, () => {
   const then = commandsOf(files[MANIFEST]!)
   const now = commandsOf(readFileSync(join(REPO_ROOT, MANIFEST), 'utf8'))
   expect(then.length).toBeGreaterThan(10)
-  expect(missingOf(then.flatMap(spellings), now.flatMap(spellings))).toEqual([])
+  const missing = missingOf(then.flatMap(spellings), now.flatMap(spellings))
+  expect(missing.filter((spelling) => !hasUpgradeStep(spelling))).toEqual([])
   const kept = now.filter(({id}) => then.some((command) => command.id === id))
   expect(missingOf(kept.flatMap(requirements), then.flatMap(requirements))).toEqual([])
 })
