@@ -1,7 +1,7 @@
 /**
  * A process returns the memory of freed buffers to the system, even if some buffers between them stay in use.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {afterEach, beforeEach, expect, test} from 'vitest'
 import {ProxyProcess} from '../proxy/proxy-process.ts'

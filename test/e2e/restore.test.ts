@@ -40,7 +40,7 @@ async function fieldOf({ports}: ProcessCluster, name: string): Promise<number[]>
 
 test(
   'a backup goes through pipes, and its restore outlasts a kill of itself and of a node',
-  {tags: ['ci'], timeout: 180_000},
+  {timeout: 180_000},
   async () => {
     const [source, target] = await Promise.all([clusterOf(1), clusterOf(3)])
     for (const database of [0, 1, 2]) await fillDatabase(source, database, 1_500)
