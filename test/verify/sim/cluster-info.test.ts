@@ -1,4 +1,8 @@
-/** INFO on the standalone port describes the whole cluster, through any node and whatever happens to the nodes. */
+/**
+ * INFO on the standalone port describes the whole cluster, through any node and whatever happens to the nodes.
+ *
+ * @module-tag ci
+ */
 import {expect, onTestFinished, test, vi} from 'vitest'
 import {tagBucket} from '../../../src/base/database-tag.ts'
 import {DATABASES_DEFAULT} from '../../../src/constants.ts'

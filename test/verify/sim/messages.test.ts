@@ -2,6 +2,7 @@
  * An acknowledged message reaches every subscriber once although one node fails, and no subscriber is disconnected
  * then. A subscriber that may have missed a message is. test/proxy/messages.test.ts has real processes.
  *
+ * @module-tag ci
  * @module-tag scaled
  */
 import {describe, expect, test} from 'vitest'
