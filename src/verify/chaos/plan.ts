@@ -52,7 +52,7 @@ const PAUSED_MS_MIN = 10 * 60_000
 /** These belong to one sitting. All other flags belong to the run. */
 const OF_SITTING: ReadonlySet<string> = new Set(['pause-after', 'yes', 'json'])
 
-/** The flags, with a size that the user or the tester has chosen. A run that is repeated chooses its rate anew. */
+/** The flags, with a size that the user or the tester has chosen. A repeated run chooses its rate again. */
 type SizedFlags = ChaosFlags & {readonly nodes: number; readonly clients: number; readonly keys: string}
 
 export interface Surroundings {
