@@ -24,7 +24,7 @@ const DISK_POLL_MS = 20
 /** The facts as they are on disk, or null if there are none. */
 export type StoredFacts = Readonly<Record<string, unknown>> | null
 
-/** What the node knew when it last saved its facts. An undefined field was not stored. */
+/** The parsed facts, as of their last save. An undefined field was not stored. */
 export interface Facts {
   /** '' if there is none. */
   readonly clusterId: string

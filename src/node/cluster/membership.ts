@@ -51,7 +51,7 @@ const JOIN_TIMEOUT_MS = 15_000
  */
 const RETURN_TIMEOUT_MS = 3_000
 
-/** What the membership needs from the driver, which owns the cluster core and its connections. */
+/** The driver, as the membership sees it. The driver owns the cluster core and its connections. */
 export interface MembershipHost {
   /** Null until the cluster core has been made, and while it is replaced. */
   cluster(): Cluster | null

@@ -27,7 +27,7 @@ const FULL_NODES_CORES = 4
 const RATE_PER_CORE = {cluster: 400, standalone: 300, proxy: 200}
 const RATE_PER_CLIENT = 20
 
-/** It allocates, hashes and parses, as a node does. All workers wait for the same moment, so that they compete. */
+/** Each worker allocates, hashes and parses, as a node does. All start at one moment, so that they compete. */
 const WORK = `
   const {parentPort} = require('node:worker_threads')
   parentPort.once('message', (forMs) => {
