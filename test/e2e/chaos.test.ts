@@ -120,8 +120,7 @@ describe('a planted bug is found within two minutes:', () => {
 })
 
 test('a replica that kv drops without a reason is a violation', async () => {
-  const load = ['--nodes', '3', '--rate', '100', '--clients', '10']
-  const run = startChaos('--plant', 'drop-replica', '--seconds', '45', '--faults', 'none', ...load)
+  const run = startChaos('--plant', 'drop-replica', '--seconds', '20', '--faults', 'none')
   expect(await run.child.exited, run.child.stdout()).toBe(8)
   expect(run.child.stdout()).toMatch(/WRONG .*the cluster map no longer has the copy on n\d/)
 })

@@ -43,7 +43,7 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'skip-agreement': ['slow,kill', '--replicas', '2', '--nodes', '5', '--every', '1s'],
   'drop-tail': ['kill,bounce,move'],
   'early-shrink': ['slow,late,pause,kill', '--replicas', '2', '--every', '1s'],
-  'drop-replica': ['none', '--nodes', '3', '--seconds', '45', '--rate', '100', '--clients', '10'],
+  'drop-replica': ['none', '--nodes', '3', '--seconds', '45', '--rate', '600', '--clients', '30'],
   'early-join': ['kill,move,join,leave,wipe'],
   'copy-ignores-delete': ['move,join,leave,kill'],
   'drop-record': ['kill,move'],

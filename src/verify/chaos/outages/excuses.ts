@@ -4,7 +4,7 @@
  *
  * OOM has no excuse: the tester's memory limits leave room for its clients, and the nodes could evict the filler.
  */
-import {DATABASE_PATIENCE_MS, DISK_RETRY_MS} from '../../../constants.ts'
+import {DATABASE_PATIENCE_MS, DISK_RETRY_MS, FAILURE_TIMEOUT_MS, VOTERS_MAX} from '../../../constants.ts'
 import {READS} from '../../workload/sender.ts'
 import {CHAOS_REPLY_TIMEOUT_MS, CHAOS_WAIT_MS} from '../limits.ts'
 import {cached} from './cached.ts'
@@ -41,6 +41,7 @@ export type Excuse =
   | 'no copy has room on its disk'
   | 'a redirect to a silent master'
   | 'a fault of a copy or its master'
+  | 'too few nodes are left to vote'
   | 'the request outlived two masters'
   | 'the request outlived a busy master'
   | 'a read outlived two nodes'
@@ -80,7 +81,8 @@ function bucketsOf(trouble: Trouble, moments: readonly Moment[]): Route['bucket'
 function stallsOnRoute({trouble, moments, routes}: Case, all: readonly Stall[]): Stall[] {
   const recent = all.filter((stall) => overlaps(stall, {...trouble, beganMs: trouble.beganMs - LOOK_BACK_MS}))
   return recent.filter((stall) => {
-    if (stall.name === TESTER) return true
+    // No request has led to a drop, so it has no route.
+    if (stall.name === TESTER || trouble.kind === 'drop') return true
     const together = recent.filter((other) => overlaps(other, stall)).map(({name}) => name)
     const touches = (moment: Moment): boolean => routes.some((route) => isOnRoute(stall.name, moment, route, together))
     return momentsIn(moments, stall).some(touches)
@@ -105,17 +107,12 @@ function excuseByStalls(c: Case, stalls: readonly Stall[]): Excuse | null {
   return stalls.some(isExplainedAfter) ? STALL : null
 }
 
-/** How long the processes on the route were stalled between that time and the end of the trouble. */
-function stalledMs({trouble: {endedMs}, stalls}: Case, beganMs: number): number {
-  return endedMs - beganMs - uncoveredMs({beganMs, endedMs}, stalls)
-}
-
 function judge(c: Case): Excuse | null {
   const {kind, port, endedMs} = c.trouble
   const text = c.trouble.text.replace(DISCARDED, '')
   if (kind === 'wait') return excuseWait(c)
   if (kind === 'gap') return excuseGap(c)
-  if (kind === 'drop') return excuseDrop(c)
+  if (kind === 'drop') return c.trouble.bucket === null ? excuseFewerVoters(c) : excuseLostCopy(c)
   const doubt = kind === 'closed' && c.trouble.isSubscriber ? excuseSubscriber(c) : null
   if (doubt !== null) return doubt
   const end = {beganMs: endedMs, endedMs}
@@ -185,16 +182,32 @@ function excuseFullDisks(c: Case): Excuse | null {
 /**
  * A bucket loses a copy only if that copy or its master was disturbed. Otherwise kv's map would excuse its own bugs.
  */
-function excuseDrop({trouble, moments, stalls}: Case): Excuse | null {
-  const isDisturbed = (moment: Moment, name: string): boolean =>
+function excuseLostCopy(c: Case): Excuse | null {
+  return c.trouble.entries.some((name) => wasDisturbed(c, name)) ? 'a fault of a copy or its master' : null
+}
+
+/** A cluster has the largest odd number of voters that its undisturbed nodes allow. */
+function excuseFewerVoters(c: Case): Excuse | null {
+  const running = momentsIn(c.moments, c.trouble).at(-1)?.running ?? []
+  const able = Math.min(VOTERS_MAX, running.filter((name) => !wasDisturbed(c, name)).length)
+  return c.trouble.entries.length >= able - 1 + (able % 2) ? 'too few nodes are left to vote' : null
+}
+
+/**
+ * True if the others had a reason to give the node up. A stall must have lasted as long as the silence that kv waits
+ * for, and must lie before the drop: the copying that follows a drop stalls nodes too.
+ */
+function wasDisturbed({trouble, moments, stalls}: Case, name: string): boolean {
+  const {endedMs} = trouble
+  const isHit = (moment: Moment): boolean =>
     !moment.running.includes(name) ||
     isIsolated(moment, name) ||
     [moment.starting, moment.stopping, moment.full, ...moment.cut, ...moment.delays].some((list) =>
       list.some((one) => one === name),
     )
-  const recent = momentsIn(moments, {...trouble, beganMs: trouble.beganMs - LOOK_BACK_MS})
-  const isCaused = recent.some((moment) => trouble.entries.some((name) => isDisturbed(moment, name)))
-  return isCaused || stalls.length > 0 ? 'a fault of a copy or its master' : null
+  if (momentsIn(moments, {beganMs: endedMs - LOOK_BACK_MS, endedMs}).some(isHit)) return true
+  const own = stalls.filter((stall) => stall.name === name || stall.name === TESTER)
+  return coveredMs({beganMs: endedMs - 2 * FAILOVER_MS, endedMs}, own) >= FAILURE_TIMEOUT_MS
 }
 
 function excuseGap(c: Case): Excuse | null {
@@ -232,7 +245,7 @@ function excuseLostRequest(c: Case): Excuse | null {
   if (lostMasters(momentsIn(moments, trouble), bucket) >= 2) return 'the request outlived two masters'
   const isDeposed = (busy: Period): boolean => {
     const deposed = withRecovery({beganMs: busy.beganMs + BUSY_MASTER_MS, endedMs: busy.beganMs + BUSY_MASTER_MS})
-    const dueMs = endedMs - stalledMs(c, busy.beganMs)
+    const dueMs = endedMs - coveredMs({beganMs: busy.beganMs, endedMs}, c.stalls)
     return busy.endedMs >= deposed.endedMs && overlaps(deposed, {beganMs: dueMs, endedMs})
   }
   if (c.periodsOf('a busy master').some(isDeposed)) return 'the request outlived a busy master'
@@ -247,6 +260,10 @@ function excuseLostRequest(c: Case): Excuse | null {
 /** The first of these causes that holds at some time in the period. */
 function causeIn({periodsOf}: Case, period: Period, causes: readonly Cause[]): Cause | null {
   return causes.find((cause) => periodsOf(cause).some((other) => overlaps(other, period))) ?? null
+}
+
+function coveredMs(period: Period, periods: readonly Period[]): number {
+  return period.endedMs - period.beganMs - uncoveredMs(period, periods)
 }
 
 function uncoveredMs({beganMs, endedMs}: Period, periods: readonly Period[]): number {

@@ -1,6 +1,7 @@
 /**
  * The tester's record of what it did to processes and links. Only the leader, the voters and the places of the copies
- * come from the cluster map. The loss of a copy needs an excuse itself, so a cluster that fails by itself earns none.
+ * come from the cluster map. The loss of a copy or a voter needs an excuse itself, so a cluster that fails by itself
+ * earns none.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {cached} from './cached.ts'

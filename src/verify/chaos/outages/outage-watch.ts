@@ -95,7 +95,8 @@ export class OutageWatch {
       ...examples.map(({text, count}) => `${text} (${counted(count, 'time')})`),
       ...[...counts].flatMap(([excuse, count]) => (excuse ? `${formatCount(count)} excused: ${excuse}` : [])),
     ]
-    const what = "the tester's faults explain every error, long wait, closed connection, missed message and lost copy"
+    const what =
+      "the tester's faults explain every error, long wait, closed connection, missed message, lost copy and lost vote"
     return {what, result, detail: parts.join('; ') || 'there was none'}
   }
 
@@ -108,7 +109,7 @@ export class OutageWatch {
       last.count++
       last.endedMs = Math.max(last.endedMs, endedMs)
     } else if (alike.length < INCIDENTS_MAX) {
-      const request = `${commands.join(' ') || (kind === 'drop' ? 'a copy' : 'a connection')}${bucket === null || bucket === EVERY_BUCKET ? '' : ` for bucket ${bucket}`}`
+      const request = `${commands.join(' ') || (kind !== 'drop' ? 'a connection' : bucket === null ? 'a vote' : 'a copy')}${bucket === null || bucket === EVERY_BUCKET ? '' : ` for bucket ${bucket}`}`
       const text = `at ${seconds(endedMs)}, ${request} through ${entries.join(' and ')}, after ${formatCount(endedMs - beganMs)} ms: ${trouble.text}`
       const time = new Date(this.#clock.wallMs() - this.#clock.now() + beganMs).toISOString()
       this.incidents.push({kind, text, time, beganMs, endedMs, count: 1, isInStall, record: this.#recordOf(trouble)})

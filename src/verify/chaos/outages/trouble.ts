@@ -6,7 +6,8 @@ export interface Complaint {
   /**
    * `wait`: a slow reply, or a timeout. `closed`: the connection ended, or could not be opened. `gap`: a subscriber
    * has not got a message in time; the times are those of its PUBLISH. `drop`: the tester has seen a bucket lose a
-   * copy; the addresses are those of that copy and of its master.
+   * copy, and the addresses are those of that copy and of its master. A `drop` without a bucket is the loss of a voter,
+   * and has the addresses of the voters that are left.
    */
   readonly kind: 'error' | 'wait' | 'closed' | 'gap' | 'drop'
   /** The names of the commands in flight. */

@@ -25,6 +25,8 @@ const CLOSED: Seen = {kind: 'closed'}
 const GAP: Seen = {kind: 'gap', bucket: null}
 const DROPPED: Seen = {kind: 'closed', bucket: null, isSubscriber: true}
 const LOST_COPY: Seen = {kind: 'drop', entries: ['n2', 'n1']}
+const votersLeft = (...entries: string[]): Seen => ({kind: 'drop', bucket: null, entries})
+const THREE_VOTERS = votersLeft('n1', 'n2', 'n3')
 const PUBLISH: Seen = {...unknown(1_000, 'PUBLISH'), bucket: null}
 const NO_COPY = cutOff('n1', 'n2')
 const TWO_MASTERS = [since(900, killed('n1')), since(400, {...killed('n1', 'n2'), copiesOf: () => ['n2', 'n3']})]
@@ -120,6 +122,7 @@ test.each<[Excuse, string, number, Port[], (ms: number) => Story]>([
     (ms) => [unknown(900 - ms), ...TWO_MASTERS],
   ],
   ['the request outlived a busy master', 'an error', 12_000, HIDING, into(GAVE_UP, {busy: ['n1']})],
+  ['too few nodes are left to vote', 'the loss of two votes', 13_999, ALL, after(THREE_VOTERS, {paused: ['n4']})],
   ['a fault of a copy or its master', 'the loss of that copy', 13_999, ALL, after(LOST_COPY, {paused: ['n2']})],
   [
     'a redirect to a silent master',
@@ -195,6 +198,8 @@ test.each<[string, Port[], Story]>([
   ['a wait while an unrelated node is throttled', DIRECT, [wait(2_000), since(6_000, {throttled: ['n4']})]],
   ['a wait while an unrelated node is busy', DIRECT, [wait(2_000), since(4_900, {busy: ['n4']})]],
   ['a wait while the links of an unrelated node are delayed', DIRECT, [wait(2_000), since(6_000, delayed('n4', 200))]],
+  ['the loss of votes without a fault', ALL, [THREE_VOTERS]],
+  ['a single voter when two of five nodes die', ALL, [votersLeft('n1'), since(500, killed('n4', 'n5'))]],
   ['the loss of a copy without a fault', ALL, [LOST_COPY]],
   ['the loss of a copy when a third node dies', ALL, [LOST_COPY, since(500, killed('n4'))]],
   ['a lost write when two other nodes die', ['proxy'], [unknown(60), since(50, killed('n4', 'n5'))]],
@@ -273,6 +278,13 @@ describe('a stall', () => {
   test('of the other proxy, or of a node that starts, excuses nothing behind a proxy', () => {
     const story: Story = [wait(2_000), since(9_000, {starting: ['n4']})]
     expect(['p1', 'p2', 'n4'].map((name) => judge('proxy', story, [stall(name, 2_000)]))).toEqual([STALL, null, null])
+  })
+
+  test('excuses the loss of a copy only if it has hit that copy or its master, for long enough before the loss', () => {
+    const excused = [...NODES, TESTER].filter((name) => judge('proxy', [LOST_COPY], [stall(name, 800)]))
+    expect(excused).toEqual(['n1', 'n2', TESTER])
+    expect(judge('proxy', [LOST_COPY], [stall('n2', 799, 5_000)])).toBeNull()
+    expect(judge('proxy', [LOST_COPY], [stall('n2', 6_000)])).toBeNull()
   })
 
   test('of one second in every three does not excuse an outage of 14 s', () => {

@@ -1,6 +1,6 @@
 /** Records each change in what the tester does to nodes and links, and in the newest cluster map. */
-import type {Address} from '../../../../base/address.ts'
 import {LEASE_MS_DEFAULT} from '../../../../constants.ts'
+import {counted} from '../../../../tools/text/units.ts'
 import {pause} from '../../deadline.ts'
 import {CHAOS_RECORD_KEPT_MS} from '../../limits.ts'
 import {cached} from '../../outages/cached.ts'
@@ -25,7 +25,7 @@ export class MomentLog {
   /** Oldest first. */
   readonly moments: Moment[] = []
   readonly stalls = new Stalls()
-  /** The copies that buckets have lost, until the driver takes them. */
+  /** The copies and voters that the cluster has lost, until the driver takes them. */
   readonly drops: Complaint[] = []
   readonly #cluster: KvCluster
   readonly #now: () => number
@@ -73,22 +73,30 @@ export class MomentLog {
     else if (!this.#loadedMs.has(place.name)) this.#loadedMs.set(place.name, this.#now())
     if (!state?.isAdmitted || place.state === 'starting' || state.revision < this.#revision) return
     const isNew = state.revision > this.#revision
+    const before = this.#copiesOf
     this.#learn(state, place)
     // Date the removals first: they need the time of the previous map, which `#dateLosses` overwrites.
-    if (isNew) this.#dateRemovals()
+    if (isNew) this.#noteLostCopies(before, state, this.#dateRemovals())
     void this.#dateLosses(state, place, askedMs)
   }
 
-  /** A master may remove a replica whose node is still up. The master's log has the true time of that. */
-  #dateRemovals(): void {
+  /**
+   * A master may remove a replica whose node is still up. The master's log has the true time of that. Returns these
+   * times, by the names of the replica and the master.
+   */
+  #dateRemovals(): Map<string, number> {
     const endedMs = this.#now()
     const startTime = Date.now() - endedMs
+    const times = new Map<string, number>()
     for (const {name: master} of this.#cluster.places) {
       for (const {time, peer} of this.#removalsOf(master).since(startTime + this.#mapSeen.atMs)) {
         const replica = this.#cluster.placeOf(peer)
-        if (replica) dateLoss(this.moments, replica.name, {beganMs: time - startTime, endedMs}, this.#copiesOf, master)
+        if (!replica) continue
+        dateLoss(this.moments, replica.name, {beganMs: time - startTime, endedMs}, this.#copiesOf, master)
+        times.set(`${replica.name} ${master}`, time - startTime)
       }
     }
+    return times
   }
 
   /** The tester sees a new map up to ASK_MS late. The cluster's history has the true time of a node's loss. */
@@ -118,27 +126,31 @@ export class MomentLog {
     const copiesIn = cached((range: Range | null) =>
       (range ? [range[2], ...range[3]] : []).flatMap((slot) => names.get(slot) ?? []),
     )
-    const before = this.#copiesOf
     this.#copiesOf = (bucket) => copiesIn(rangeOf(ranges, bucket))
     this.#receivers = [...new Set(moves.map(({to}) => nameOf(to)))].filter(Boolean).sort()
-    this.#noteDrops(before, state)
     // The voters change without a new revision, and a follower may know older ones.
     if (term < this.#term || (term === this.#term && leader !== from.nodeId)) return
     this.#term = term
-    this.#raft = {leader: nameOf(leader), voters: members.filter(({isVoter}) => isVoter).map(({id}) => nameOf(id))}
+    const voters = members.filter(({isVoter}) => isVoter).map(({id}) => nameOf(id))
+    if (voters.length < this.#raft.voters.length)
+      this.#noteDrop(`the cluster is left with ${counted(voters.length, 'voter')}`, voters, null, 0)
+    this.#raft = {leader: nameOf(leader), voters}
   }
 
-  #noteDrops(before: Moment['copiesOf'], {ranges, wantedCopies}: ClusterState): void {
-    const firstBuckets = ranges.map(([first]) => first)
+  #noteLostCopies(before: Moment['copiesOf'], state: ClusterState, removedMs: ReadonlyMap<string, number>): void {
+    const firstBuckets = state.ranges.map(([first]) => first)
     const buckets = new Set([...this.#firstBuckets, ...firstBuckets])
     this.#firstBuckets = firstBuckets
-    const addressOf = (name: string): Address[] =>
-      this.#cluster.places.flatMap((place) => (place.name === name ? place.address : []))
-    for (const {bucket, lost, master} of lostCopies(buckets, before, this.#copiesOf, wantedCopies)) {
-      const text = `the cluster map no longer has the copy on ${lost}`
-      const addresses = [lost, master].flatMap(addressOf)
-      this.drops.push({kind: 'drop', commands: [], text, addresses, bucket, waitedMs: 0})
+    const nowMs = this.#now()
+    for (const {bucket, lost, master} of lostCopies(buckets, before, this.#copiesOf, state.wantedCopies)) {
+      const agoMs = nowMs - (removedMs.get(`${lost} ${master}`) ?? nowMs)
+      this.#noteDrop(`the cluster map no longer has the copy on ${lost}`, [lost, master], bucket, agoMs)
     }
+  }
+
+  #noteDrop(text: string, names: readonly string[], bucket: number | null, agoMs: number): void {
+    const addresses = names.flatMap((name) => this.#cluster.places.find((place) => place.name === name)?.address ?? [])
+    this.drops.push({kind: 'drop', commands: [], text, addresses, bucket, waitedMs: 0, agoMs})
   }
 
   #record(): void {
