@@ -10,12 +10,12 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {parseState, type ClusterState} from '../../src/tools/cluster/cluster-state.ts'
 import {connect, type KvClient} from '../../src/client/index.ts'
 import {startChild, type Child} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 import {sum} from './processes.ts'
 import {kvProgram, outputOf, type Program} from './programs.ts'
 import {printTable} from './report.ts'
+import {callOnce} from '../support/raw-connection.ts'
 import type {PartOptions} from './options.ts'
 
 const NODES = [0, 1, 2]

@@ -2,9 +2,10 @@
 import {once} from 'node:events'
 import {connect, createServer, type AddressInfo, type Socket} from 'node:net'
 import {afterEach, expect, test} from 'vitest'
-import {HOST, liveNode} from '../node/live-node.ts'
+import {liveNode} from '../node/live-node.ts'
 import {waitFor} from '../support/wait.ts'
 import {client, closeAll, closeLater, failure} from './library.ts'
+import {HOST} from '../support/cluster.ts'
 import type {KvClient} from '../../src/client/index.ts'
 
 afterEach(closeAll)

@@ -2,10 +2,10 @@
 import {afterEach, expect, test, onTestFinished, vi} from 'vitest'
 import {connect, type ClientError} from '../../src/client/index.ts'
 import {readServers} from '../../src/client/options.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {startKv} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {client, closeAll, closeLater, dataOf, failure, FOO, pair} from './library.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 afterEach(closeAll)
 

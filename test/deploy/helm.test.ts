@@ -8,11 +8,11 @@ import {expect, test} from 'vitest'
 import {kv} from '../cli/kv-command.ts'
 import {Authority} from '../support/certificates.ts'
 import {run, type Finished} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {REPO_ROOT} from '../support/paths.ts'
 import {waitFor} from '../support/wait.ts'
 import {https, lineOf, parseYaml, startApiServer, type Resource} from './kubernetes.ts'
 import {DEPLOY, deployed, Machines} from './start-lines.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 const CHART = `${DEPLOY}/helm`
 const ZONE_LABEL = 'topology.kubernetes.io/zone'

@@ -10,9 +10,10 @@ import {createCluster} from 'redis'
 import {afterAll, beforeAll, expect, it, onTestFinished} from 'vitest'
 import {connect} from '../../src/client/index.ts'
 import {run} from '../support/child.ts'
-import {callOnce, DatabaseNodes} from '../support/database-nodes.ts'
+import {DatabaseNodes} from '../support/database-nodes.ts'
 import {needsPrograms} from '../support/programs.ts'
 import {waitFor} from '../support/wait.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 const NAMES = Array.from({length: 100}, (_, i) => `item:${i}`)
 const RIGHT = {masters: 3, found: 100, counted: 100, left: 0}

@@ -7,9 +7,9 @@
 import {expect, test} from 'vitest'
 import {Prng} from '../../src/base/prng.ts'
 import {kv} from '../cli/kv-command.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 import {ALL, Trio} from './support/trio.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 const TIMEOUT_MS = 180_000
 

@@ -7,11 +7,12 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, test} from 'vitest'
 import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../src/protocol/kvbatch.ts'
 import {PreloadControl} from '../../src/verify/chaos/drivers/kv/preload-control.ts'
-import {HOST, connectTo, isAtRest, nodeChild, pipeline, type NodeChild} from '../node/live-node.ts'
-import {callOnce} from '../support/database-nodes.ts'
+import {connectTo, nodeChild, pipeline, type NodeChild} from '../node/live-node.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
+import {callOnce} from '../support/raw-connection.ts'
+import {HOST, untilAtRest} from '../support/cluster.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 
 const TRANSACTION = [['MULTI'], ['INCR', 'n'], ['EXEC']]
@@ -33,10 +34,7 @@ async function startThree(options: Partial<NodeOptions> = {}): Promise<{master: 
     const child = await nodeChild({...options, ...join, standalonePort, secret: 'a secret'}, preload.forProcess())
     nodes.push({...child, standalonePort, preload})
   }
-  for (const {port} of nodes) {
-    const isResting = async (): Promise<boolean> => isAtRest(await callOnce(port, 'CLUSTER', 'STATE'))
-    await waitFor('the cluster is at rest', isResting, {timeoutMs: 60_000})
-  }
+  await untilAtRest(nodes)
   const replies = await Promise.all(nodes.map(({port}) => callOnce(port, 'EXISTS', '{0}')))
   const [master] = nodes.splice(replies.indexOf(':0\r\n'), 1)
   return {master: master!, entry: nodes[0]!}

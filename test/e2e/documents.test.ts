@@ -9,7 +9,6 @@ import {tagPrefix} from '../../src/base/database-tag.ts'
 import {JsonType} from '../../src/core/storage/types/json/json-type.ts'
 import {ValueDigest, type Digest} from '../../src/redis-files/value-digest.ts'
 import {TestEngine} from '../core/support.ts'
-import {isAtRest} from '../node/live-node.ts'
 import {Model} from '../core/commands/json/model.ts'
 import {connectTo} from '../node/live-node.ts'
 import {exportFrom, importInto, newPath, nodeWithDatabases} from '../redis-files/support.ts'
@@ -23,6 +22,7 @@ import {rawConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
 import {backUp} from '../tools/backup/support.ts'
 import {Mover, oldServer, urlOf} from '../tools/migrate/support.ts'
+import {untilAtRest} from '../support/cluster.ts'
 
 test('with tiny pieces, the master, a replica, a restart and a backup give the document of the model', async () => {
   const applied = vi.spyOn(JsonType.prototype, 'apply')
@@ -46,9 +46,7 @@ test('with tiny pieces, the master, a replica, a restart and a backup give the d
   expect(await send(restarted.plain, [['JSON.GET', 'doc']])).toEqual([wanted()])
   const joined = await nodeWithDatabases({join: [restarted.address]})
   const admin = await connectTo(joined)
-  await waitFor('the cluster is at rest', async () => isAtRest(await admin.call('CLUSTER', 'STATE')), {
-    timeoutMs: 60_000,
-  })
+  await untilAtRest(admin)
   const next = await rawConnection(joined.plain)
   onTestFinished(() => next.close())
   await change(next)

@@ -8,11 +8,11 @@ import {expect, onTestFinished, test} from 'vitest'
 import {EVENT_KINDS, type HistoryEvent} from '../../src/base/monitoring/cluster-event.ts'
 import {PreloadControl} from '../../src/verify/chaos/drivers/kv/preload-control.ts'
 import {kv, startKv} from '../cli/kv-command.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
-import {isAtRest} from '../node/live-node.ts'
+import {callOnce} from '../support/raw-connection.ts'
+import {untilAtRest} from '../support/cluster.ts'
 import type {Child} from '../support/child.ts'
 
 /**
@@ -68,7 +68,7 @@ class Witness {
   }
 
   async untilAtRest(): Promise<void> {
-    await waitFor('nothing moves', async () => isAtRest(await callOnce(this.#node.port, 'CLUSTER', 'STATE')), WAIT)
+    await untilAtRest(this.#node.port, undefined, WAIT.timeoutMs)
   }
 
   async counted(): Promise<Record<string, number>> {

@@ -9,11 +9,11 @@ import {mkdirSync, readdirSync, symlinkSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {afterAll, beforeAll, describe, expect, test} from 'vitest'
 import {run, startChild, type Child, type Finished} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 const INSTALL = ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel', 'error']
 const INSTALL_MS = 600_000

@@ -10,12 +10,12 @@ import {oldCluster, oldGroup, urlOf} from '../tools/migrate/support.ts'
 import {runAll} from '../redis-files/content.ts'
 import {newPath} from '../redis-files/support.ts'
 import {startChild, type Child} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {REPO_ROOT} from '../support/paths.ts'
 import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 import {PATIENT, killMachines, kv, settled, startMachine, type Machine} from './support/machine.ts'
 import * as apps from './support/moving-applications.ts'
+import {callOnce} from '../support/raw-connection.ts'
 import type {Status} from '../../src/cli/migrate/status.ts'
 
 const PROGRAM = process.env['VALKEY_SERVER']

@@ -19,10 +19,10 @@ import {NOW, RunningCluster} from '../released/running-cluster.ts'
 import {askMasters} from '../released/stored-cluster.ts'
 import {requestsOf} from '../released/types.ts'
 import {run, startChild} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 const LONG = {timeout: 240_000}
 const LEVEL_8 = ['0.8.0/cluster.files.zst', 'crash'] as const

@@ -8,11 +8,11 @@ import {cpSync, existsSync, renameSync, rmSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {stopCluster} from '../../src/cli/cluster/stop.ts'
 import {kv, startKv} from '../cli/kv-command.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 import {connectTo, pipeline} from '../node/live-node.ts'
 import {ALL, Trio} from './support/trio.ts'
+import {callOnce} from '../support/raw-connection.ts'
 import type {ClusterState} from '../../src/tools/cluster/cluster-state.ts'
 
 const OPTIONS = {timeout: 180_000}

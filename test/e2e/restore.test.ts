@@ -11,10 +11,10 @@ import {kv, shell, startKv} from '../cli/kv-command.ts'
 import {storedKeys} from '../tools/restore/support.ts'
 import {runAll} from '../redis-files/content.ts'
 import {send} from '../released/content.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {ProcessCluster} from './support/processes.ts'
+import {callOnce} from '../support/raw-connection.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 
 const MB = 1024 * 1024

@@ -11,7 +11,6 @@ import {kv} from '../cli/kv-command.ts'
 import {VersionedNode} from '../released/program.ts'
 import {Authority, tlsFlags} from '../support/certificates.ts'
 import {run} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {needsPrograms} from '../support/programs.ts'
@@ -19,6 +18,7 @@ import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {ProcessCluster} from './support/processes.ts'
 import {StockLoad} from './support/stock-load.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 const NOW = join(REPO_ROOT, 'bin/kv')
 const COPIES = 2

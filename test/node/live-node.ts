@@ -2,28 +2,28 @@
 import {onTestFinished} from 'vitest'
 import type {KvError} from '../../src/errors.ts'
 import {startNode} from '../../src/node/node.ts'
-import {startChild, type Child} from '../support/child.ts'
+import type {Child} from '../support/child.ts'
 import {encodeCommand, rawConnection, type Arg, type RawConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
+import {
+  NODE_OPTIONS,
+  isAtRest,
+  launchNode,
+  portOfNode,
+  stateOf,
+  untilServing,
+  type AnyNode,
+  type Launch,
+} from '../support/cluster.ts'
 import type {NodeLog} from '../../src/node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../../src/node/options.ts'
-
-export const HOST = '127.0.0.1'
-const DEFAULTS: NodeOptions = {
-  host: HOST,
-  port: 0,
-  maxMemoryBytes: 0,
-  maxMemoryPolicy: 'noeviction',
-  maxClients: 10_000,
-  clientIdleTimeoutS: 0,
-}
 
 /**
  * Starts a node in this process; it is stopped at the end of the test. Such nodes all stall together, so they need no
  * watchdog.
  */
 export async function liveNode(options: Partial<NodeOptions> = {}, log?: NodeLog): Promise<RunningNode> {
-  const node = await startNode({...DEFAULTS, hasWatchdog: false, ...options}, log)
+  const node = await startNode({...NODE_OPTIONS, hasWatchdog: false, ...options}, log)
   onTestFinished(async () => {
     await node.stop('end of test').catch(() => undefined)
     await node.stop('end of test, at once').catch(() => undefined)
@@ -33,22 +33,17 @@ export async function liveNode(options: Partial<NodeOptions> = {}, log?: NodeLog
 
 /** Why a node does not start. */
 export async function refusalOf(options: Partial<NodeOptions>): Promise<KvError> {
-  const node = await startNode({...DEFAULTS, ...options}).catch((error: unknown) => error as KvError)
+  const node = await startNode({...NODE_OPTIONS, ...options}).catch((error: unknown) => error as KvError)
   if (!('stop' in node)) return node
   await node.stop('it should not have started')
   throw new Error('it started')
 }
 
 /** A connection that is closed at the end of the test. */
-export async function connectTo(node: {readonly address: {readonly port: number}} | number): Promise<RawConnection> {
-  const connection = await rawConnection(typeof node === 'number' ? node : node.address.port)
+export async function connectTo(node: AnyNode): Promise<RawConnection> {
+  const connection = await rawConnection(portOfNode(node))
   onTestFinished(() => connection.close())
   return connection
-}
-
-/** All buckets have their copies, and nothing moves: by the answer to CLUSTER STATE. */
-export function isAtRest(state: string): boolean {
-  return ['"underReplicated":""', '"moves":[]', '"isBalancing":false'].every((part) => state.includes(part))
 }
 
 /**
@@ -56,12 +51,12 @@ export function isAtRest(state: string): boolean {
  * cluster map: a node that lags does not yet count the buckets that it was just given.
  */
 export async function countKeys(nodes: readonly RawConnection[]): Promise<number> {
-  const askAll = (...request: string[]): Promise<string[]> => Promise.all(nodes.map((node) => node.call(...request)))
   await waitFor('all nodes have the same cluster map', async () => {
-    const states = await askAll('CLUSTER', 'STATE')
-    return states.every(isAtRest) && new Set(states.map((state) => /"revision":\d+/.exec(state)![0])).size === 1
+    const states = await Promise.all(nodes.map(stateOf))
+    return states.every((state) => state && isAtRest(state) && state.revision === states[0]!.revision)
   })
-  return (await askAll('DBSIZE')).reduce((sum, size) => sum + Number(size.slice(1)), 0)
+  const sizes = await Promise.all(nodes.map((node) => node.call('DBSIZE')))
+  return sizes.reduce((sum, size) => sum + Number(size.slice(1)), 0)
 }
 
 /** Sends requests at once and returns their replies, as Latin-1. */
@@ -89,22 +84,11 @@ export interface NodeChild extends Child {
   exit(): NodeExit | null
 }
 
-/**
- * Starts a node in a process of its own, which is killed at the end of the test. `before`: what stands before its
- * script, and its environment. Throws if it does not start.
- */
-export async function nodeChild(
-  options: Partial<NodeOptions> = {},
-  before: {readonly args: readonly string[]; readonly env: Readonly<Record<string, string>>} = {args: [], env: {}},
-): Promise<NodeChild> {
-  const script = new URL('../support/kv-child.ts', import.meta.url).pathname
-  const {args, env} = before
-  const child = startChild(process.execPath, [...args, script, JSON.stringify({...DEFAULTS, ...options})], {env})
+/** Starts a node in a process of its own, which is killed at the end of the test. Throws if it does not start. */
+export async function nodeChild(options: Partial<NodeOptions> = {}, launch?: Launch): Promise<NodeChild> {
+  const child = launchNode(options, launch)
   onTestFinished(() => void child.process.kill('SIGKILL'))
-  const match = await waitFor('the child serves', () => {
-    if (child.process.exitCode !== null) throw new Error(child.stderr())
-    return /"port":(\d+),"keys":(\d+)/.exec(child.stdout()) ?? false
-  })
+  const port = await untilServing(child)
   const exit = (): NodeExit | null => {
     const line = child
       .stdout()
@@ -112,5 +96,5 @@ export async function nodeChild(
       .find((text) => text.includes('"exitCode"'))
     return line === undefined ? null : (JSON.parse(line) as NodeExit)
   }
-  return {...child, port: Number(match[1]), keys: Number(match[2]), exit}
+  return {...child, port, keys: Number(/"keys":(\d+)/.exec(child.stdout())![1]), exit}
 }

@@ -11,6 +11,7 @@ import {monitorEventLoopDelay} from 'node:perf_hooks'
 import {startNode} from '../../src/node/node.ts'
 import {encodeCommand, rawConnection, type RawConnection} from '../support/raw-connection.ts'
 import {sleep} from '../support/wait.ts'
+import {NODE_OPTIONS} from '../support/cluster.ts'
 import type {NodeOptions, RunningNode} from '../../src/node/options.ts'
 
 const [keys, bytes] = [Number(process.argv[2] ?? 300_000), Number(process.argv[3] ?? 100)]
@@ -19,15 +20,7 @@ const folder = mkdtempSync(join(tmpdir(), 'kv-stall-'))
 const saveFile = join(folder, 'data')
 
 function start(place: Partial<NodeOptions> = {saveFile}): Promise<RunningNode> {
-  return startNode({
-    host: '127.0.0.1',
-    port: 0,
-    maxMemoryBytes: 0,
-    maxMemoryPolicy: 'noeviction',
-    maxClients: 100,
-    clientIdleTimeoutS: 0,
-    ...place,
-  })
+  return startNode({...NODE_OPTIONS, ...place})
 }
 
 async function fill(client: RawConnection, prefix: string): Promise<void> {

@@ -10,7 +10,7 @@ import {expect, onTestFinished, test} from 'vitest'
 import {SILENT_LOG} from '../../src/node/log.ts'
 import {startNode} from '../../src/node/node.ts'
 import {Proxy} from '../../src/proxy/proxy.ts'
-import {NODE_OPTIONS} from '../support/database-nodes.ts'
+import {DATABASE_OPTIONS} from '../support/database-nodes.ts'
 import {seededRandom, type Random} from '../support/random.ts'
 import {encodeCommand, rawConnection} from '../support/raw-connection.ts'
 import {rounds, seeds} from '../support/scale.ts'
@@ -39,7 +39,7 @@ const STEPS = [
 ]
 
 async function standalonePort(): Promise<number> {
-  const node = await startNode({...NODE_OPTIONS, password: 'pw'})
+  const node = await startNode({...DATABASE_OPTIONS, password: 'pw'})
   onTestFinished(() => node.stop('end of test').then(() => undefined))
   return node.standalone!.port
 }

@@ -5,7 +5,7 @@ import {expect, onTestFinished, test} from 'vitest'
 import {SILENT_LOG} from '../../src/node/log.ts'
 import {startNode} from '../../src/node/node.ts'
 import {Proxy} from '../../src/proxy/proxy.ts'
-import {NODE_OPTIONS} from '../support/database-nodes.ts'
+import {DATABASE_OPTIONS} from '../support/database-nodes.ts'
 import {connectionWithOwnAddress, encodeCommand, type RawConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
 import {pipeline} from './proxy-process.ts'
@@ -50,7 +50,7 @@ interface Setup {
 }
 
 async function start(rights = '+kvbatch|nodes +kvbatch|tunnel'): Promise<Setup> {
-  const node = await startNode({...NODE_OPTIONS, spread: 0})
+  const node = await startNode({...DATABASE_OPTIONS, spread: 0})
   onTestFinished(() => node.stop('end of test').then(() => undefined))
   const users = [`ACL SETUSER proxy on >pw ${rights}`, 'ACL SETUSER app on >pw ~a* +@all']
   const admin = await connectTo(node.standalone!.port, ...users)

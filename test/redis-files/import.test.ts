@@ -11,12 +11,12 @@ import {bytesOf, fileOf, littleEndian, recorded, recordedPath, text} from '../rd
 import {encodeCommand, withConnection} from '../support/raw-connection.ts'
 import {contentOf, runAll} from './content.ts'
 import {exportFrom, importInto, newPath, nodeWithDatabases, type TestNode} from './support.ts'
+import {NODE_OPTIONS} from '../support/cluster.ts'
 import type {KvError} from '../../src/errors.ts'
 
 let node: TestNode
 beforeAll(async () => {
-  const limits = {maxMemoryBytes: 0, maxMemoryPolicy: 'noeviction', maxClients: 100, clientIdleTimeoutS: 0} as const
-  const started = await startNode({host: '127.0.0.1', port: 0, standalonePort: 0, hasWatchdog: false, ...limits})
+  const started = await startNode({...NODE_OPTIONS, standalonePort: 0, hasWatchdog: false})
   node = {...started, plain: started.standalone!.port}
 })
 beforeEach(() => runAll(node.address.port, [['FLUSHALL'], ['FUNCTION', 'FLUSH'], ['CONFIG', 'SET', 'maxmemory', 0]]))

@@ -4,11 +4,12 @@ import {onTestFinished} from 'vitest'
 import {withCluster} from '../../src/cli/connection/connect.ts'
 import {exportCluster, type ExportResult, type SourceOptions} from '../../src/tools/transfer/export.ts'
 import {importFiles, type ImportOptions, type ImportResult} from '../../src/tools/transfer/import.ts'
-import {connectTo, isAtRest, liveNode} from '../node/live-node.ts'
+import {liveNode} from '../node/live-node.ts'
 import {withConnection} from '../support/raw-connection.ts'
 import {startRedis} from '../support/redis.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
+import {startCluster} from '../support/cluster.ts'
 import type {NodeOptions, RunningNode} from '../../src/node/options.ts'
 
 export interface Peer {
@@ -53,13 +54,8 @@ export async function nodeWithDatabases(options: Partial<NodeOptions> = {}): Pro
 }
 
 /** Each has a data dir. */
-export async function threeNodes(options: Partial<NodeOptions> = {}): Promise<TestNode[]> {
-  const nodes = [await nodeWithDatabases({...options, dataDir: newPath('n')})]
-  while (nodes.length < 3)
-    nodes.push(await nodeWithDatabases({...options, dataDir: newPath('n'), join: [nodes[0]!.address]}))
-  const connection = await connectTo(nodes[0]!)
-  await waitFor('it is balanced', async () => isAtRest(await connection.call('CLUSTER', 'STATE')), {timeoutMs: 60_000})
-  return nodes
+export function threeNodes(options: Partial<NodeOptions> = {}): Promise<TestNode[]> {
+  return startCluster(3, (joining) => nodeWithDatabases({...options, ...joining, dataDir: newPath('n')}))
 }
 
 const flagsOf = ({address: {host, port}}: RunningNode): {node: string} => ({node: `${host}:${port}`})

@@ -12,11 +12,11 @@ import {RDB_PROGRAM} from '../../src/tools/transfer/rdb-program.ts'
 import {oldServer} from '../tools/migrate/support.ts'
 import {connectTo, pipeline} from '../node/live-node.ts'
 import {run} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {waitFor} from '../support/wait.ts'
 import {contentOf, runAll} from './content.ts'
 import {randomData} from './random-data.ts'
 import {PEERS, newPath, nodeWithDatabases, startPeer, threeNodes} from './support.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 const lines = (...texts: string[]): string[][] => texts.map((text) => text.split(' '))
 const OPTIONS = {rdbProgram: RDB_PROGRAM}

@@ -8,7 +8,6 @@ import {describe, expect, test} from 'vitest'
 import {FEATURE_LEVEL, LEVEL_OLDEST} from '../../src/base/feature-level.ts'
 import {liveNode} from '../node/live-node.ts'
 import {run} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {waitFor} from '../support/wait.ts'
 import {send} from './content.ts'
 import {RELEASES} from './releases.ts'
@@ -16,6 +15,7 @@ import {NOW, RunningCluster} from './running-cluster.ts'
 import {HAS, askMasters, contentOf, unpackCluster} from './stored-cluster.ts'
 import {requestsOf} from './types.ts'
 import {UNFINISHED_KEYS, valueOf} from './unfinished.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 const LONG = {timeout: 180_000}
 

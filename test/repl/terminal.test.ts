@@ -7,13 +7,13 @@ import {mkdirSync, readFileSync, statSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {liveNode} from '../node/live-node.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {run} from '../support/child.ts'
 import {ProcessCluster} from '../e2e/support/processes.ts'
 import {startKvChild} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {onScreen, type Screen, type ScreenOptions} from '../support/tmux.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 interface Trial {
   readonly screen: Screen

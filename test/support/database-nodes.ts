@@ -1,40 +1,22 @@
 /** A cluster in this process whose nodes have standalone ports. */
 import {tagBucket, tagPrefix} from '../../src/base/database-tag.ts'
 import {startNode} from '../../src/node/node.ts'
-import {HOST, isAtRest} from '../node/live-node.ts'
-import {rawConnection, type Arg} from './raw-connection.ts'
+import {callOnce} from './raw-connection.ts'
 import {waitFor} from './wait.ts'
+import {NODE_OPTIONS, startCluster} from './cluster.ts'
 import type {NodeOptions, RunningNode} from '../../src/node/options.ts'
 
-export const NODE_OPTIONS: NodeOptions = {
-  host: HOST,
-  port: 0,
-  standalonePort: 0,
-  maxMemoryBytes: 0,
-  maxMemoryPolicy: 'noeviction',
-  maxClients: 10_000,
-  clientIdleTimeoutS: 0,
-}
-
-/** On a connection of its own. */
-export async function callOnce(port: number, ...args: Arg[]): Promise<string> {
-  const connection = await rawConnection(port)
-  return connection.call(...args).finally(() => connection.close())
-}
+export const DATABASE_OPTIONS: NodeOptions = {...NODE_OPTIONS, standalonePort: 0}
 
 export class DatabaseNodes {
   readonly nodes: RunningNode[] = []
 
   /** Resolves when no bucket moves any more. */
   async start(count: number, options: Partial<NodeOptions> = {}): Promise<void> {
-    const {nodes} = this
-    while (nodes.length < count)
-      nodes.push(await startNode({...NODE_OPTIONS, ...options, ...(nodes[0] && {join: [nodes[0].address]})}))
-    for (const {address} of count > 1 ? nodes : []) {
-      await waitFor('the cluster is at rest', async () => isAtRest(await callOnce(address.port, 'CLUSTER', 'STATE')), {
-        timeoutMs: 60_000,
-      })
-    }
+    await startCluster(count, async (joining) => {
+      this.nodes.push(await startNode({...DATABASE_OPTIONS, ...options, ...joining}))
+      return this.nodes.at(-1)!
+    })
   }
 
   masterOf(tag: number): Promise<RunningNode> {

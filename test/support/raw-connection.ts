@@ -212,3 +212,9 @@ export async function withConnection<T>(port: number, use: (connection: RawConne
     connection.close()
   }
 }
+
+/** Sends one request on a connection of its own. */
+export async function callOnce(port: number, ...args: Arg[]): Promise<string> {
+  const connection = await rawConnection(port)
+  return connection.call(...args).finally(() => connection.close())
+}

@@ -8,8 +8,9 @@ import {ClusterLink} from '../../src/tools/cluster/cluster-link.ts'
 import {abortSpread, spread, type SpreadOptions} from '../../src/tools/database/spread.ts'
 import {contentOf, runAll} from '../redis-files/content.ts'
 import {randomData} from '../redis-files/random-data.ts'
-import {DatabaseNodes, callOnce} from '../support/database-nodes.ts'
+import {DatabaseNodes} from '../support/database-nodes.ts'
 import {storedKeys} from './restore/support.ts'
+import {callOnce} from '../support/raw-connection.ts'
 
 async function oneNode(): Promise<{port: number; plain: number; options: SpreadOptions}> {
   const cluster = new DatabaseNodes()

@@ -11,11 +11,11 @@ import {RedisData} from '../../src/redis-files/redis-data.ts'
 import {exportFile} from '../../src/tools/transfer/export.ts'
 import {liveNode} from '../node/live-node.ts'
 import {runAll} from '../redis-files/content.ts'
-import {callOnce} from '../support/database-nodes.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {backUp} from './backup/support.ts'
 import {restoreInto} from './restore/support.ts'
+import {callOnce} from '../support/raw-connection.ts'
 import type {NodeOptions, RunningNode} from '../../src/node/options.ts'
 
 const CARTS = ['{0}:cart', '{7}:cart', '{70}:cart']

@@ -5,13 +5,14 @@
  */
 import {afterAll, beforeAll, expect, onTestFinished, test} from 'vitest'
 import {liveNode} from '../../node/live-node.ts'
-import {callOnce, DatabaseNodes} from '../../support/database-nodes.ts'
+import {DatabaseNodes} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {startKv} from '../../support/kv.ts'
 import type {TestServer} from '../../support/server.ts'
 import {waitFor} from '../../support/wait.ts'
 import {startScriptedServer} from '../../client/scripted-server.ts'
 import {kv, kvOnTerminal, startKv as startCommand} from '../kv-command.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 let server: TestServer
 let node: string

@@ -8,8 +8,9 @@ import {expect, test} from 'vitest'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../../node/folder.ts'
-import {connectTo, fill, HOST, isAtRest, nodeChild, type NodeChild} from '../../node/live-node.ts'
+import {connectTo, fill, nodeChild, type NodeChild} from '../../node/live-node.ts'
 import {kv} from '../kv-command.ts'
+import {HOST, untilAtRest, hasVoters} from '../../support/cluster.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
 
 const KEYS = 4_000
@@ -35,9 +36,9 @@ async function run(node: NodeChild, ...args: string[]): Promise<{exit: unknown; 
  * A healthy cluster may still move buckets: a new node is master of none yet, and a sum of DBSIZE misses those on their
  * way.
  */
-async function untilAtRest(node: NodeChild): Promise<void> {
+async function untilHealthy(node: NodeChild): Promise<void> {
   await waitFor('the cluster is healthy', async () => (await run(node, 'cluster', 'check')).exit === 0, WAIT)
-  await waitFor('no bucket moves', async () => isAtRest(await call(node, 'CLUSTER', 'STATE')), WAIT)
+  await untilAtRest(node, undefined, WAIT.timeoutMs)
 }
 
 async function fullCluster(replicas: number): Promise<{nodes: NodeChild[]; options: Partial<NodeOptions>[]}> {
@@ -46,8 +47,7 @@ async function fullCluster(replicas: number): Promise<{nodes: NodeChild[]; optio
   await fill(client, KEYS, 'key:', 4_000)
   const options = [0, 1].map(() => ({dataDir: makeFolder(), join: [{host: HOST, port: first.port}]}))
   const nodes = [first, await nodeChild(options[0]), await nodeChild(options[1])]
-  const isSpread = (state: string): boolean => isAtRest(state) && state.split('"isVoter":true').length === 4
-  await waitFor('the buckets are spread', async () => isSpread(await client.call('CLUSTER', 'STATE')), WAIT)
+  await untilAtRest(client, hasVoters(3), WAIT.timeoutMs)
   const share = (KEYS * 4_000 * (replicas + 1)) / 3
   const uses = (): Promise<number[]> => Promise.all(nodes.map((node) => figure(node, 'used_memory')))
   await waitFor('dropped copies are freed', async () => Math.max(...(await uses())) < 1.2 * share + 2 ** 21, WAIT)
@@ -76,7 +76,7 @@ test('moves and stops leave fewer copies or are refused, and the commands say so
 
   const adminPort = await freePort()
   const added = await nodeChild({dataDir: makeFolder(), join: [{host: HOST, port: first.port}], adminPort})
-  await untilAtRest(first)
+  await untilHealthy(first)
   expect(await keyCount([first, second, added])).toBe(KEYS)
 
   await call(second, 'CONFIG', 'SET', 'maxmemory', '2mb')
@@ -110,6 +110,6 @@ test('a node whose last copies fit nowhere refuses the command, and stops in pla
   for (const node of [first, second])
     expect(await figure(node, 'used_memory')).toBeLessThan(await figure(node, 'maxmemory'))
   const back = await nodeChild({...options[1], port: third.port})
-  await untilAtRest(first)
+  await untilHealthy(first)
   expect(await keyCount([first, second, back])).toBe(KEYS)
 })

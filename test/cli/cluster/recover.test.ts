@@ -11,10 +11,11 @@ import {parseBuckets} from '../../../src/base/bucket-ranges.ts'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {BucketTable, type ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import {makeFolder} from '../../node/folder.ts'
-import {connectTo, fill, HOST, isAtRest, nodeChild, refusalOf, type NodeChild} from '../../node/live-node.ts'
+import {connectTo, fill, nodeChild, refusalOf, type NodeChild} from '../../node/live-node.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {kv} from '../kv-command.ts'
+import {HOST, untilAtRest, isWholeWith} from '../../support/cluster.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
 
 const KEYS = 2_000
@@ -42,16 +43,8 @@ async function site(count: number, replicas: number): Promise<Site> {
   return {options, nodes}
 }
 
-async function untilAll(port: number, count: number): Promise<void> {
-  const client = await connectTo(port)
-  await waitFor(
-    `${count} nodes are in step`,
-    async () => {
-      const state = await client.call('CLUSTER', 'STATE')
-      return isAtRest(state) && state.includes('"lost":""') && state.split('"isDown":false').length === count + 1
-    },
-    {timeoutMs: BACK_MS},
-  )
+function untilAll(port: number, count: number): Promise<void> {
+  return untilAtRest(port, isWholeWith(count), BACK_MS)
 }
 
 async function killed(nodes: readonly NodeChild[]): Promise<void> {

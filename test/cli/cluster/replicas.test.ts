@@ -5,8 +5,9 @@
  */
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {connectTo, fill} from '../../node/live-node.ts'
-import {callOnce, DatabaseNodes} from '../../support/database-nodes.ts'
+import {DatabaseNodes} from '../../support/database-nodes.ts'
 import {kv} from '../kv-command.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 
 const cluster = new DatabaseNodes()

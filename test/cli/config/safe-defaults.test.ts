@@ -4,11 +4,11 @@ import {describe, expect, onTestFinished, test} from 'vitest'
 import LogStart from '../../../commands/log/start.ts'
 import NodeStart from '../../../commands/node/start.ts'
 import {Authority} from '../../support/certificates.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {REPO_ROOT} from '../../support/paths.ts'
 import {waitFor} from '../../support/wait.ts'
 import {kv, startKv} from '../kv-command.ts'
 import {folderWith, runHere, startFrom} from './support.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 import type {ConfigReport} from '../../../src/cli/config/check-config.ts'
 
 const {cert, key, ca} = new Authority().node()

@@ -9,10 +9,11 @@ import {createInterface} from 'node:readline'
 import {text} from 'node:stream/consumers'
 import {expect, onTestFinished, test} from 'vitest'
 import {startDashboard} from '../../../src/cli/dashboard/dashboard.ts'
-import {connectTo, HOST, liveNode} from '../../node/live-node.ts'
+import {connectTo, liveNode} from '../../node/live-node.ts'
 import {waitFor} from '../../support/wait.ts'
 import {tempDir} from '../../support/temp.ts'
 import {kv} from '../kv-command.ts'
+import {HOST} from '../../support/cluster.ts'
 import type {Frame} from '../../../src/cli/dashboard/frame.ts'
 
 async function dashboardOf(nodePort: number, port = 0): Promise<string> {

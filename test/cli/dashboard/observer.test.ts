@@ -5,17 +5,17 @@
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {Observer} from '../../../src/cli/dashboard/observer.ts'
-import {connectTo, HOST, isAtRest, liveNode} from '../../node/live-node.ts'
-import {callOnce} from '../../support/database-nodes.ts'
+import {connectTo, liveNode} from '../../node/live-node.ts'
 import {waitFor} from '../../support/wait.ts'
 import {kv} from '../kv-command.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 import type {Frame} from '../../../src/cli/dashboard/frame.ts'
 
 test('a database has its new master in the first frame after its move', async () => {
   const first = await liveNode({standalonePort: 0})
   const second = await liveNode({standalonePort: 0, join: [first.address]})
   const [one, other] = [first, second].map(({address}) => `${HOST}:${address.port}`) as [string, string]
-  await waitFor('nothing moves', async () => isAtRest(await callOnce(first.address.port, 'CLUSTER', 'STATE')))
+  await untilAtRest(first)
   await (await connectTo(first.standalone!.port)).call('SET', 'a', '1')
   const frames = new Observer({node: one}).frames(new AbortController().signal)
   onTestFinished(async () => void (await frames.return(null)))

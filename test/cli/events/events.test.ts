@@ -5,10 +5,11 @@
  */
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
-import {connectTo, HOST, liveNode} from '../../node/live-node.ts'
+import {connectTo, liveNode} from '../../node/live-node.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {kv, startKv} from '../kv-command.ts'
+import {HOST} from '../../support/cluster.ts'
 import type {HistoryEvent} from '../../../src/base/monitoring/cluster-event.ts'
 
 function parsed(lines: string): HistoryEvent[] {

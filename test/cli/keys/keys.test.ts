@@ -4,9 +4,10 @@
  * @module-tag release
  */
 import {expect, test} from 'vitest'
-import {connectTo, fill, HOST, liveNode} from '../../node/live-node.ts'
+import {connectTo, fill, liveNode} from '../../node/live-node.ts'
 import {backUp} from '../../tools/backup/support.ts'
 import {hasEscapes, kv} from '../kv-command.ts'
+import {HOST} from '../../support/cluster.ts'
 import type {KeysResult} from '../../../src/cli/keys/keys-text.ts'
 
 test('each key counts once while buckets move, and a backup gives the same sums', async () => {

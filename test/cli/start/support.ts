@@ -1,11 +1,10 @@
 /** `kv start` in a folder of its own. */
 import {expect, onTestFinished} from 'vitest'
-import {callOnce} from '../../support/database-nodes.ts'
 import {waitFor} from '../../support/wait.ts'
 import {startKv} from '../kv-command.ts'
 import type {ServerEvent, ServerStarted} from '../../../src/cli/start/run-server.ts'
 import type {Child} from '../../support/child.ts'
-import type {Arg} from '../../support/raw-connection.ts'
+import {callOnce, type Arg} from '../../support/raw-connection.ts'
 
 export class Server {
   readonly child: Child

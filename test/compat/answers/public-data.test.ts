@@ -6,13 +6,13 @@ import {beforeEach, expect, onTestFinished, test} from 'vitest'
 import {TestEngine} from '../../core/support.ts'
 import {readInto} from '../../rdb/support.ts'
 import {importInto, nodeWithDatabases} from '../../redis-files/support.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {OUTSIDE_DATA} from '../../support/paths.ts'
 import type {FileSink, KeyHead} from '../../../src/rdb/read-file.ts'
 import {readRdb} from '../../../src/redis-files/rdb-part.ts'
 import {FileBytes} from '../../../src/redis-files/file-bytes.ts'
 import {ValueDigest, type Digest} from '../../../src/redis-files/value-digest.ts'
 import {SKIPPED_INDEXES} from '../../../src/rdb/skip.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 const read = (path: string): Buffer => readFileSync(join(OUTSIDE_DATA, path))
 const parsed = (reply: unknown): unknown => JSON.parse(Buffer.from(reply as string, 'latin1').toString())

@@ -17,8 +17,9 @@ import {afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTest
 import {connect} from '../../../src/client/index.ts'
 import {ProxyProcess} from '../../proxy/proxy-process.ts'
 import {run} from '../../support/child.ts'
-import {DatabaseNodes, callOnce} from '../../support/database-nodes.ts'
+import {DatabaseNodes} from '../../support/database-nodes.ts'
 import {existsSync} from 'node:fs'
+import {callOnce} from '../../support/raw-connection.ts'
 
 const cluster = new DatabaseNodes()
 const embeddings = new SyntheticEmbeddings({vectorSize: 4})

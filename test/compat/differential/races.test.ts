@@ -7,15 +7,15 @@
  */
 import {afterAll, describe, expect, it} from 'vitest'
 import {tagBucket, tagPrefix} from '../../../src/base/database-tag.ts'
-import {HOST, isAtRest} from '../../node/live-node.ts'
 import {startChild, type Child} from '../../support/child.ts'
-import {NODE_OPTIONS, callOnce} from '../../support/database-nodes.ts'
+import {DATABASE_OPTIONS} from '../../support/database-nodes.ts'
 import {beforeAllWith} from '../../support/programs.ts'
-import {rawConnection, type RawConnection} from '../../support/raw-connection.ts'
+import {rawConnection, callOnce, type RawConnection} from '../../support/raw-connection.ts'
 import {startRedis} from '../../support/redis.ts'
 import {portOf, type TestServer} from '../../support/server.ts'
 import {waitFor} from '../../support/wait.ts'
 import {RACES} from './races.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 
 interface Ports {
   readonly port: number
@@ -31,7 +31,7 @@ let reference: TestServer
 let ports: number[]
 
 function startNode(first?: Ports): Promise<Ports> {
-  const options = {...NODE_OPTIONS, ...(first && {join: [{host: HOST, port: first.port}]})}
+  const options = {...DATABASE_OPTIONS, ...(first && {join: [{host: HOST, port: first.port}]})}
   const child = startChild(process.execPath, [SCRIPT, JSON.stringify(options)])
   children.push(child)
   return waitFor(
@@ -45,8 +45,7 @@ function startNode(first?: Ports): Promise<Ports> {
 async function startCluster(): Promise<Ports[]> {
   const first = await startNode()
   const nodes = [first, ...(await Promise.all([startNode(first), startNode(first)]))]
-  for (const {port} of nodes)
-    await waitFor('the cluster is at rest', async () => isAtRest(await callOnce(port, 'CLUSTER', 'STATE')), PATIENCE)
+  await untilAtRest(nodes)
   const master = await waitFor('a master', async () => {
     const replies = await Promise.all(nodes.map(({port}) => callOnce(port, 'EXISTS', tagPrefix(0))))
     return nodes.find((_, i) => replies[i]!.startsWith(':'))

@@ -6,7 +6,7 @@
  * @module-tag release
  */
 import {afterAll, expect, it} from 'vitest'
-import {DatabaseNodes, callOnce} from '../../support/database-nodes.ts'
+import {DatabaseNodes} from '../../support/database-nodes.ts'
 import {beforeAllWith} from '../../support/programs.ts'
 import {startRedis} from '../../support/redis.ts'
 import {compareServers, describeDifference, loadScript, loadScripts, type Difference} from './compare.ts'
@@ -14,6 +14,7 @@ import {KNOWN_DIFFERENCES, judge} from './known-differences.ts'
 import {randomCommand} from './random-commands.ts'
 import {RANDOM_FAMILIES} from './random-families.ts'
 import {SEED, firstDifference} from './random-round.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 import type {TestServer} from '../../support/server.ts'
 
 const VALKEY = process.env['VALKEY_SERVER']

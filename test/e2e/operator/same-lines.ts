@@ -3,9 +3,9 @@ import {cpSync, rmSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {withCluster} from '../../../src/cli/connection/connect.ts'
 import {kv} from '../../cli/kv-command.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {waitFor} from '../../support/wait.ts'
 import {PATIENCE, killAll, threeLines, type Line} from './support.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 
 const ORDERS = ['012', '021', '102', '120', '201', '210']

@@ -4,6 +4,7 @@ import {run, startChild, type Child, type Finished} from '../../support/child.ts
 import {REPO_ROOT} from '../../support/paths.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
+import {isAtRest} from '../../support/cluster.ts'
 import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import type {NodeEvent} from '../../../src/cli/node/run.ts'
 
@@ -45,9 +46,9 @@ export async function freePorts(count: number): Promise<number> {
 export function settled({address}: Machine, count: number): Promise<ClusterState> {
   const look = async (): Promise<ClusterState | false> => {
     const state = await withCluster({node: address}, (link) => link.state())
-    const {members, hasLease, isBalancing, moves, underReplicated} = state
+    const {members, hasLease} = state
     const areUp = members.length === count && members.every(({isDown, masters}) => !isDown && masters > 0)
-    return areUp && hasLease && !isBalancing && moves.length === 0 && underReplicated === '' && state
+    return areUp && hasLease && isAtRest(state) && state
   }
   return waitFor(`${count} members at rest`, () => look().catch(() => false as const), PATIENT)
 }

@@ -2,19 +2,16 @@
  * A cluster of real node processes on this machine, each with its own data dir, that tests stop, kill, pause and start
  * again.
  */
-import {fileURLToPath} from 'node:url'
 import {join} from 'node:path'
-import {startChild, type Child} from '../../support/child.ts'
+import type {Child} from '../../support/child.ts'
 import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import type {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
 import {withCluster, type AccessFlags} from '../../../src/cli/connection/connect.ts'
+import {HOST, isAtRest, launchNode, untilServing} from '../../support/cluster.ts'
 import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import type {NodeAddress, NodeOptions} from '../../../src/node/options.ts'
-
-const HOST = '127.0.0.1'
-const CHILD = fileURLToPath(new URL('../../support/kv-child.ts', import.meta.url))
 
 export class NodeProcess {
   readonly port: number
@@ -28,33 +25,13 @@ export class NodeProcess {
 
   /** Starts it and waits until it serves; `join`: ports of nodes to ask. */
   async start(join: readonly number[], timeoutMs = 30_000): Promise<void> {
-    const child = this.launch(join.filter((port) => port !== this.port).map((port) => ({host: HOST, port})))
-    this.child = child
-    await waitFor(
-      `node ${this.port} serves`,
-      () => {
-        if (child.process.exitCode !== null)
-          throw new Error(`node ${this.port} ended: ${child.stdout()}${child.stderr()}`)
-        return child.stdout().includes('"port"') ? true : undefined
-      },
-      {timeoutMs},
-    )
+    this.child = this.launch(join.filter((port) => port !== this.port).map((port) => ({host: HOST, port})))
+    await untilServing(this.child, timeoutMs)
   }
 
   /** Its process, which says its port on stdout when it serves. */
   protected launch(join: readonly NodeAddress[]): Child {
-    const options: NodeOptions = {
-      host: HOST,
-      port: this.port,
-      peerPort: 0,
-      maxMemoryBytes: 0,
-      maxMemoryPolicy: 'noeviction',
-      maxClients: 10_000,
-      clientIdleTimeoutS: 0,
-      ...this.#options,
-      join,
-    }
-    return startChild(process.execPath, [CHILD, JSON.stringify(options)])
+    return launchNode({port: this.port, peerPort: 0, ...this.#options, join})
   }
 
   /** SIGTERM, and waits for the end, whose exit code it returns. */
@@ -141,7 +118,7 @@ export class ProcessCluster {
       said = typeof states === 'string' ? states : states.map(summary)
       if (typeof states === 'string') return false
       const isOne = states.every(({revision}) => revision === states[0]!.revision)
-      return isOne && states.every((state) => isAtRest(state, this.ports, copies))
+      return isOne && states.every((state) => isSettledAs(state, this.ports, copies))
     }
     await waitFor('the cluster is whole and at rest', isSettled, {timeoutMs, intervalMs: 50}).catch(
       (error: unknown) => {
@@ -159,13 +136,13 @@ async function stateOf(port: number, access: AccessFlags): Promise<ClusterState>
   return withCluster({node: `${HOST}:${port}`, ...access}, (link) => link.state())
 }
 
-function isAtRest(state: ClusterState, ports: readonly number[], copies: number): boolean {
-  const {members, ranges, moves, isBalancing, hasLease} = state
+function isSettledAs(state: ClusterState, ports: readonly number[], copies: number): boolean {
+  const {members, ranges, hasLease} = state
   const isIn = (port: number): boolean => members.some((member) => member.port === port && !member.isDown)
   const isMember = members.length === ports.length && ports.every(isIn)
   const isWhole = state.lost === '' && ranges.every(([, , , replicas]) => replicas.length + 1 === copies)
   const isSpread = members.every(({isVoterOnly, masters}) => masters > 0 !== isVoterOnly)
-  return isMember && isWhole && isSpread && hasLease && !isBalancing && moves.length === 0
+  return isMember && isWhole && isSpread && hasLease && isAtRest(state)
 }
 
 /** What is looked at, for the message of a test that waited in vain. */

@@ -5,10 +5,10 @@
 import {rmSync} from 'node:fs'
 import {expect, onTestFinished} from 'vitest'
 import {kv, startKv} from '../../cli/kv-command.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 import type {Child} from '../../support/child.ts'
 
 export const ALL = [0, 1, 2]

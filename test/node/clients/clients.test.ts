@@ -11,7 +11,8 @@ import {needsPrograms} from '../../support/programs.ts'
 import {encodeCommand, rawConnection, type Arg, type RawConnection} from '../../support/raw-connection.ts'
 import {rssBytes} from '../../support/process-memory.ts'
 import {sleep, waitFor, within} from '../../support/wait.ts'
-import {connectTo, fill, HOST, liveNode, nodeChild, pipeline} from '../live-node.ts'
+import {connectTo, fill, liveNode, nodeChild, pipeline} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 
 const MB = 1024 * 1024
 

@@ -7,21 +7,16 @@
 import {connect} from 'node:net'
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {startKv} from '../../support/kv.ts'
-import {rawConnection} from '../../support/raw-connection.ts'
-import {waitFor, within} from '../../support/wait.ts'
-import {connectTo, HOST, isAtRest, pipeline} from '../live-node.ts'
+import {within} from '../../support/wait.ts'
+import {connectTo, pipeline} from '../live-node.ts'
+import {HOST, startCluster} from '../../support/cluster.ts'
 import type {TestServer} from '../../support/server.ts'
 
 const STARTUP_MS = 60_000
 const nodes: TestServer[] = []
 
 beforeAll(async () => {
-  nodes.push(await startKv())
-  nodes.push(await startKv({join: [{host: HOST, port: nodes[0]!.port}]}))
-  const client = await rawConnection(nodes[0]!.port)
-  const isSettled = async (): Promise<boolean> => isAtRest(await client.call('CLUSTER', 'STATE'))
-  await waitFor('every bucket has a copy', isSettled, {timeoutMs: STARTUP_MS, intervalMs: 100})
-  client.close()
+  nodes.push(...(await startCluster(2, startKv)))
 }, 2 * STARTUP_MS)
 afterAll(async () => {
   for (const node of nodes.reverse()) await node.stop()

@@ -7,13 +7,12 @@
 import {expect, test} from 'vitest'
 import {encodeCommand} from '../../support/raw-connection.ts'
 import {waitFor} from '../../support/wait.ts'
-import {connectTo, HOST, isAtRest, nodeChild} from '../live-node.ts'
+import {connectTo, nodeChild, type NodeChild} from '../live-node.ts'
+import {startCluster} from '../../support/cluster.ts'
 
 test('the next job stays in the queue, and the reply that was owed still comes', async () => {
-  const master = await nodeChild({replicas: 1})
-  const replica = await nodeChild({join: [{host: HOST, port: master.port}]})
+  const [master, replica] = (await startCluster(2, nodeChild)) as [NodeChild, NodeChild]
   const [producer, consumer] = [await connectTo(master.port), await connectTo(master.port)]
-  await waitFor('both are in step', async () => isAtRest(await producer.call('CLUSTER', 'STATE')), {timeoutMs: 30_000})
   let queue = 'jobs'
   while ((await producer.call('LLEN', queue)).startsWith('-MOVED')) queue += '+'
 

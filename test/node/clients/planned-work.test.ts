@@ -7,13 +7,13 @@ import {setImmediate} from 'node:timers/promises'
 import {expect, it, onTestFinished} from 'vitest'
 import {connect} from '../../../src/client/index.ts'
 import {startChild} from '../../support/child.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {plainReply} from '../../support/plain-reply.ts'
 import {needsPrograms} from '../../support/programs.ts'
 import {waitFor} from '../../support/wait.ts'
-import {encodeCommand, type RawConnection} from '../../support/raw-connection.ts'
+import {encodeCommand, callOnce, type RawConnection} from '../../support/raw-connection.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, isAtRest, liveNode} from '../live-node.ts'
+import {connectTo, liveNode} from '../live-node.ts'
+import {startCluster} from '../../support/cluster.ts'
 import type {NodeOptions, RunningNode} from '../../../src/node/options.ts'
 
 const INCR = encodeCommand(['INCR', 'count'])
@@ -25,10 +25,10 @@ async function twoNodes(onStop?: 'restart'): Promise<[RunningNode, RunningNode]>
     sentinelPort: 0,
     ...(onStop && {onStop, dataDir: makeFolder()}),
   })
-  const a = await liveNode(options())
-  const b = await liveNode({...options(), join: [a.address]})
-  for (const {address} of [a, b])
-    await waitFor('the cluster is at rest', async () => isAtRest(await callOnce(address.port, 'CLUSTER', 'STATE')))
+  const [a, b] = (await startCluster(2, (joining) => liveNode({...options(), ...joining}))) as [
+    RunningNode,
+    RunningNode,
+  ]
   return (await callOnce(a.address.port, 'EXISTS', '{0}')).startsWith(':') ? [a, b] : [b, a]
 }
 

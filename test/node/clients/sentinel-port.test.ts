@@ -3,7 +3,8 @@ import {Redis} from 'ioredis'
 import {expect, it, onTestFinished} from 'vitest'
 import {detectedKind} from '../../e2e/support/sentinel-steps.ts'
 import {plainReply, type PlainReply} from '../../support/plain-reply.ts'
-import {connectTo, HOST, liveNode} from '../live-node.ts'
+import {connectTo, liveNode} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 
 const PORTS = {standalonePort: 0, sentinelPort: 0, replicaPort: 0}
 

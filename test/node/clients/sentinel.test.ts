@@ -1,13 +1,11 @@
 /** SENTINEL on the standalone port of one node, and what a client without the password may say. */
-import {expect, it, onTestFinished} from 'vitest'
-import {startNode} from '../../../src/node/node.ts'
+import {expect, it} from 'vitest'
 import {withConnection} from '../../support/raw-connection.ts'
+import {liveNode} from '../live-node.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
 
 async function start(options: Partial<NodeOptions>) {
-  const limits = {maxMemoryBytes: 0, maxMemoryPolicy: 'noeviction', maxClients: 100, clientIdleTimeoutS: 0} as const
-  const node = await startNode({host: '127.0.0.1', port: 0, standalonePort: 0, ...limits, ...options})
-  onTestFinished(async () => void (await node.stop('test')))
+  const node = await liveNode({standalonePort: 0, ...options})
   /** The reply to the last of these lines, on a new connection. */
   const on =
     (port: number) =>

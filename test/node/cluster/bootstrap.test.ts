@@ -3,10 +3,11 @@ import dns from 'node:dns'
 import {syncBuiltinESMExports} from 'node:module'
 import {expect, onTestFinished, test, vi} from 'vitest'
 import {resolveAll} from '../../../src/node/cluster/resolve-names.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
-import {HOST, liveNode} from '../live-node.ts'
+import {liveNode} from '../live-node.ts'
+import {callOnce} from '../../support/raw-connection.ts'
+import {HOST} from '../../support/cluster.ts'
 
 /** Until the test ends, names resolve by this table and no resolver is asked. */
 function fakeDns(table: Record<string, string[]>): void {

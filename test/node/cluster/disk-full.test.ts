@@ -8,7 +8,8 @@ import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {limitFiles} from '../limit-files.ts'
-import {connectTo, countKeys, HOST, isAtRest, nodeChild} from '../live-node.ts'
+import {connectTo, countKeys, nodeChild} from '../live-node.ts'
+import {HOST, untilAtRest, hasVoters} from '../../support/cluster.ts'
 
 test('a node whose disk was full for a moment votes again by itself', {timeout: 120_000}, async () => {
   const first = await nodeChild({dataDir: makeFolder()})
@@ -16,10 +17,7 @@ test('a node whose disk was full for a moment votes again by itself', {timeout: 
   const second = await nodeChild({dataDir: makeFolder(), join})
   const third = await nodeChild({dataDir: makeFolder(), join})
   const [asked, full] = [await connectTo(first.port), await connectTo(third.port)]
-  await waitFor('all three vote', async () => {
-    const state = await asked.call('CLUSTER', 'STATE')
-    return isAtRest(state) && state.split('"isVoter":true').length === 4
-  })
+  await untilAtRest(asked, hasVoters(3))
   limitFiles(third.process.pid!, 1)
   const isFull = async (): Promise<boolean> => /"diskProblem":"[^"]*EFBIG/.test(await full.call('CLUSTER', 'STATE'))
   // Something to agree on: a bucket goes round, whoever has it.

@@ -9,7 +9,8 @@ import {describe, expect, test} from 'vitest'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, HOST, isAtRest, liveNode, nodeChild} from '../live-node.ts'
+import {connectTo, liveNode, nodeChild} from '../live-node.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 
 /** Starts and stops the node of this folder, as the last of its cluster; returns its id. */
 async function idOf(dataDir: string): Promise<string> {
@@ -34,7 +35,7 @@ test(
     const child = await nodeChild(options)
     const asked = await connectTo(first.port)
     const old = (await (await connectTo(child.port)).call('CLUSTER', 'MYID')).split('\r\n')[1]!
-    await waitFor('both are at rest', async () => isAtRest(await asked.call('CLUSTER', 'STATE')))
+    await untilAtRest(asked)
     child.process.kill('SIGKILL')
     await child.exited
     renameSync(join(options.dataDir, 'raft'), join(options.dataDir, 'raft.damaged'))

@@ -5,9 +5,9 @@
  */
 import {expect, test} from 'vitest'
 import {withCluster} from '../../../src/cli/connection/connect.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {makeFolder} from '../folder.ts'
 import {liveNode, refusalOf} from '../live-node.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 test('a node that once ran alone joins through a standalone port, unless it has a key', async () => {
   const {standalone} = await liveNode({standalonePort: 0})

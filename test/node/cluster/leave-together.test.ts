@@ -11,7 +11,8 @@ import {Network} from '../../../src/verify/chaos/drivers/proxy.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, HOST, isAtRest, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
+import {connectTo, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 import type {NodeAddress, RunningNode} from '../../../src/node/options.ts'
 
 /** One way. What the last one agrees on alone is decided long before the other hears of it. */
@@ -30,7 +31,7 @@ async function slowPair(): Promise<readonly RunningNode[]> {
   const first = await liveNode({peerPort: ports[0]!, peerVia: via})
   const second = await liveNode({peerPort: ports[1]!, peerVia: via, join: [first.address]})
   const client = await connectTo(first)
-  await waitFor('both have everything', async () => isAtRest(String(await client.call('CLUSTER', 'STATE'))))
+  await untilAtRest(client)
   network.lay({kind: 'slow', delayMs: DELAY_MS}, [
     ['n0', 'n1'],
     ['n1', 'n0'],
@@ -102,9 +103,7 @@ test('a lost bucket does not come back from an old savefile', async () => {
   const second = {port: await freePort(), dataDir: join(folder, 'second'), join: [{host: HOST, port: options.port}]}
   const nodes = [await nodeChild(options), await nodeChild(second)]
   const client = await connectTo(options.port)
-  await waitFor('both have everything', async () => isAtRest(await client.call('CLUSTER', 'STATE')), {
-    timeoutMs: 30_000,
-  })
+  await untilAtRest(client)
   expect(await client.call('SAVE')).toBe('+OK\r\n')
   for (const {process} of nodes) process.kill('SIGKILL')
   await Promise.all(nodes.map(({exited}) => exited))
@@ -125,7 +124,7 @@ test('a node that finds nobody, and is stopped, begins no cluster of its own whe
   }
   const others = [founder, await nodeChild({join: options.join}), await nodeChild(options)]
   const client = await connectTo(founder.port)
-  await waitFor('all have everything', async () => isAtRest(await client.call('CLUSTER', 'STATE')), {timeoutMs: 30_000})
+  await untilAtRest(client)
   for (const {process} of others) process.kill('SIGKILL')
   await Promise.all(others.map(({exited}) => exited))
   for (let life = 0; life < 2; life++) {

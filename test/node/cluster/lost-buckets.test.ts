@@ -13,7 +13,8 @@ import {freePort} from '../../support/ports.ts'
 import {encodeCommand, type RawConnection} from '../../support/raw-connection.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, isAtRest, liveNode, nodeChild, refusalOf, type NodeChild} from '../live-node.ts'
+import {connectTo, fill, liveNode, nodeChild, refusalOf, type NodeChild} from '../live-node.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
 
 const KEYS = 300
@@ -24,13 +25,6 @@ async function stateOf(client: RawConnection): Promise<string> {
 
 async function lostAt(port: number): Promise<string> {
   return /"lost":"([^"]*)"/.exec(await stateOf(await connectTo(port)))![1]!
-}
-
-async function untilAtRest(port: number): Promise<void> {
-  const client = await connectTo(port)
-  await waitFor('all is where it belongs', async () => isAtRest(await client.call('CLUSTER', 'STATE')), {
-    timeoutMs: 30_000,
-  })
 }
 
 async function killed(node: NodeChild): Promise<void> {

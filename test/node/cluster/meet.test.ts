@@ -11,7 +11,8 @@ import {joinCluster} from '../../../src/cli/cluster/join.ts'
 import {waitFor} from '../../support/wait.ts'
 import {freePort} from '../../support/ports.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, HOST, isAtRest, liveNode} from '../live-node.ts'
+import {connectTo, liveNode} from '../live-node.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 import type {RunningNode} from '../../../src/node/options.ts'
 
 const meet = async (node: RunningNode, port: number): Promise<string> => {
@@ -35,9 +36,7 @@ test('a lone, empty node becomes a member, is known to all, gets copies, and com
   expect(await meet(joiner, first.address.port)).toBe('+OK\r\n')
   expect(await knownNodes(first)).toBe(2)
   const reader = await connectTo(joiner)
-  await waitFor('it has half of the buckets and a copy of all', async () =>
-    isAtRest(await reader.call('CLUSTER', 'STATE')),
-  )
+  await untilAtRest(reader)
   await reader.call('READONLY')
   expect(await reader.call('GET', 'k')).toBe('$1\r\nv\r\n')
   await joiner.stop('test')

@@ -8,9 +8,9 @@ import {expect, test} from 'vitest'
 import {Catalog} from '../../../src/core/cluster/map/catalog.ts'
 import {keepWishes} from '../../../src/node/cluster/cluster-facts.ts'
 import {freePort} from '../../support/ports.ts'
-import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, countKeys, fill, HOST, isAtRest, nodeChild, type NodeChild} from '../live-node.ts'
+import {connectTo, countKeys, fill, nodeChild, type NodeChild} from '../live-node.ts'
+import {HOST, untilAtRest, isWholeWith} from '../../support/cluster.ts'
 
 const KEYS = 500
 
@@ -46,16 +46,7 @@ async function stopped(node: NodeChild): Promise<void> {
   expect(await node.exited).toBe(0)
 }
 
-async function untilWhole(port: number): Promise<void> {
-  const client = await connectTo(port)
-  await waitFor(
-    'three members with all copies',
-    async () => {
-      const state = await client.call('CLUSTER', 'STATE')
-      // As many copies as the first cluster had, though nobody was told again.
-      const isWhole = isAtRest(state) && state.includes('"lost":""') && state.includes('"wantedCopies":3')
-      return isWhole && state.split('"isDown":false').length === 4
-    },
-    {timeoutMs: 60_000},
-  )
+function untilWhole(port: number): Promise<void> {
+  // As many copies as the first cluster had, though nobody was told again.
+  return untilAtRest(port, (state) => isWholeWith(3)(state) && state.wantedCopies === 3)
 }

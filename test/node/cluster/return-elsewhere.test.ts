@@ -7,7 +7,8 @@ import {expect, onTestFinished, test} from 'vitest'
 import {ProcessCluster} from '../../e2e/support/processes.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, HOST, nodeChild} from '../live-node.ts'
+import {connectTo, nodeChild} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 
 /** Who leads after a round is left to chance. If it is one that has moved, the other had nobody who told it where. */
 const ROUNDS = 6

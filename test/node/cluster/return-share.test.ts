@@ -4,9 +4,9 @@
  * @module-tag release
  */
 import {expect, test} from 'vitest'
-import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, countKeys, fill, HOST, isAtRest, nodeChild, pipeline} from '../live-node.ts'
+import {connectTo, countKeys, fill, nodeChild, pipeline} from '../live-node.ts'
+import {HOST, untilAtRest, isWholeWith} from '../../support/cluster.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
 const KEYS = 20_000
@@ -24,25 +24,17 @@ test('a node of three comes back from its disk for a small part of its data', {t
   const second = await nodeChild({dataDir: makeFolder(), join})
   const dataDir = makeFolder()
   const third = await nodeChild({dataDir, join})
-  const atRest = async (isWanted: (state: string) => boolean): Promise<void> => {
-    const look = async (): Promise<boolean> => {
-      const state = await client.call('CLUSTER', 'STATE')
-      return isAtRest(state) && isWanted(state)
-    }
-    await waitFor('all copies are where they shall be', look, {timeoutMs: 60_000})
-  }
-  const areUp = (count: number) => (state: string) => state.split('"isDown":false').length === count + 1
-  await atRest(areUp(3))
+  await untilAtRest(client, isWholeWith(3))
   const whole = await received(await connectTo(third.port))
   third.process.kill('SIGKILL')
   await third.exited
-  await atRest(areUp(2))
+  await untilAtRest(client, isWholeWith(2))
   const others = [client, await connectTo(second.port)]
   const changes = Array.from({length: KEYS / 100}, (_, i) => ['SET', `key:${i * 100}`, 'changed'])
   const answers = await Promise.all(others.map((other) => pipeline(other, changes)))
   expect(changes.filter((_, i) => answers.every((replies) => replies[i] !== '+OK\r\n'))).toEqual([])
   const back = await connectTo((await nodeChild({dataDir, join})).port)
-  await atRest(areUp(3))
+  await untilAtRest(client, isWholeWith(3))
   const again = await received(back)
   expect(whole).toBeGreaterThan((KEYS * VALUE_BYTES) / 2)
   expect(again / whole).toBeLessThan(0.1)

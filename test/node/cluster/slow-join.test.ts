@@ -5,7 +5,8 @@ import {expect, onTestFinished, test} from 'vitest'
 import {startScriptedServer} from '../../client/scripted-server.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
-import {connectTo, HOST, liveNode, refusalOf} from '../live-node.ts'
+import {connectTo, liveNode, refusalOf} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 import type {NodeAddress} from '../../../src/node/options.ts'
 
 /** A port that `serve` answers on. */

@@ -5,7 +5,8 @@
  */
 import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
-import {connectTo, HOST, liveNode} from '../live-node.ts'
+import {connectTo, liveNode} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 
 test('a zone that has a name is in INFO, HELLO and CONFIG of its node, and in CLUSTER SLOTS of all', async () => {
   const first = await liveNode({zone: 'eu-1a'})

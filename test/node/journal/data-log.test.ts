@@ -19,7 +19,8 @@ import {waitFor as wait} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {valueOf} from '../../datalog/recorder.ts'
 import {bucketOf} from '../../../src/client/routing/key-bucket.ts'
-import {connectTo, HOST, liveNode} from '../live-node.ts'
+import {connectTo, liveNode} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 import type {DataLogOptions, RunningNode} from '../../../src/node/options.ts'
 
 /** Each step of this takes its time on a busy machine: nodes join, snapshots travel, disks sync. */

@@ -10,10 +10,10 @@ import {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
 import {HistoryReader} from '../../../src/tools/cluster/history.ts'
 import {askMembers} from '../../../src/tools/cluster/witnesses.ts'
 import {runAll} from '../../redis-files/content.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {liveNode} from '../live-node.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 test('a data log counts only when it has all its snapshots', async () => {
   const {address, standalone} = await liveNode({standalonePort: 0, spread: 0, replicas: 0})

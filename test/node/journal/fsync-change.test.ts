@@ -9,7 +9,8 @@ import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, HOST, isAtRest, nodeChild, pipeline, type NodeChild} from '../live-node.ts'
+import {connectTo, nodeChild, pipeline, type NodeChild} from '../live-node.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
@@ -54,7 +55,7 @@ test('with changes that were made in the same turn, and are on their way to a re
   const first = await nodeChild({dataDir: makeFolder(), fsync: 'no'})
   const nodes = [first, await nodeChild({dataDir: makeFolder(), join: [{host: HOST, port: first.port}]})]
   const clients = await Promise.all([...nodes, ...nodes, ...nodes].map(({port}) => connectTo(port)))
-  await waitFor('both have a copy', async () => isAtRest(await clients[0]!.call('CLUSTER', 'STATE')), PATIENCE)
+  await untilAtRest(clients[0]!)
   const increments = Array.from({length: 50}, (_, i) => ['INCR', `counter:${i}`])
   const write = async (client: RawConnection): Promise<void> => {
     expect((await pipeline(client, increments)).filter((reply) => !/^(:|-MOVED)/.test(reply))).toEqual([])

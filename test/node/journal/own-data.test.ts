@@ -9,7 +9,8 @@ import {expect, test} from 'vitest'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, isAtRest, nodeChild, pipeline, refusalOf, type NodeChild} from '../live-node.ts'
+import {connectTo, fill, nodeChild, pipeline, refusalOf, type NodeChild} from '../live-node.ts'
+import {HOST, untilAtRest, isWholeWith} from '../../support/cluster.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
 
 const KEYS = 2_000
@@ -53,17 +54,7 @@ test('three nodes killed in one moment serve everything again, started with the 
   const first = await nodeChild(options[0])
   await fill(await connectTo(first.port), KEYS)
   const others = [await nodeChild(options[1]), await nodeChild(options[2])]
-  const untilWhole = async (): Promise<void> => {
-    const client = await connectTo(ports[0]!)
-    await waitFor(
-      'all three have their share',
-      async () => {
-        const state = await client.call('CLUSTER', 'STATE')
-        return isAtRest(state) && state.includes('"lost":""') && state.split('"isDown":false').length === 4
-      },
-      {timeoutMs: 40_000},
-    )
-  }
+  const untilWhole = (): Promise<void> => untilAtRest(ports[0]!, isWholeWith(3))
   await untilWhole()
   await killed(first, ...others)
   await Promise.all(options.map((one) => nodeChild(one)))

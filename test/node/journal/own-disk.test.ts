@@ -10,7 +10,8 @@ import {expect, test} from 'vitest'
 import {sleep, waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {limitFiles} from '../limit-files.ts'
-import {connectTo, HOST, isAtRest, nodeChild, pipeline, refusalOf} from '../live-node.ts'
+import {connectTo, nodeChild, pipeline, refusalOf} from '../live-node.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
 const MISCONF = /^-MISCONF Errors writing to the AOF file: File too large/
@@ -88,9 +89,7 @@ test.each(['always', 'everysec'] as const)(
       }
       return members.find(({port}) => port === failing.port)!.masters
     }
-    const isSpread = async (): Promise<boolean> =>
-      isAtRest(await client.call('CLUSTER', 'STATE')) && (await masters()) > 5000
-    await waitFor('all is spread', isSpread, {timeoutMs: 60_000})
+    await untilAtRest(client, ({members}) => members.find(({port}) => port === failing.port)!.masters > 5000)
     limitFiles(failing.process.pid!, 1)
     const hasNone = async (): Promise<boolean> => {
       // Keys of many buckets: some are written there until it has none. Who waits for its disk is cut off.
@@ -129,11 +128,9 @@ test(
     const failing = await nodeChild({dataDir: makeFolder(), join})
     const [early, late] = [await connectTo(failing.port), await connectTo(failing.port)]
     const writes = Array.from({length: 50}, (_, i) => ['SET', `key${i}`, 'v'])
-    await waitFor(
-      'the node has its buckets',
-      async () => (await pipeline(early, writes)).includes('+OK\r\n') && isAtRest(await late.call('CLUSTER', 'STATE')),
-      {timeoutMs: 60_000},
-    )
+    const hasBuckets = async (): Promise<boolean> => (await pipeline(early, writes)).includes('+OK\r\n')
+    await waitFor('the node has its buckets', hasBuckets, {timeoutMs: 60_000})
+    await untilAtRest(late)
     limitFiles(failing.process.pid!, 1)
     // The writes that meet the full disk have an unknown outcome, so their connection closes.
     void pipeline(early, writes).catch(() => undefined)

@@ -13,7 +13,8 @@ import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import type {LoggedEntry} from '../../../src/datalog/types.ts'
-import {connectTo, fill, HOST, isAtRest, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
+import {connectTo, fill, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
+import {HOST, untilAtRest, isWholeWith} from '../../support/cluster.ts'
 
 /** Longer than others wait for one that says nothing. */
 const READ_MS = RETURN_EVERYSEC_MS + 4_000
@@ -53,10 +54,7 @@ test('the only disk with the last second is waited for while it is read', async 
   const client = await connectTo(ports[0]!)
   await fill(client, 2_000)
   for (const one of options.slice(1)) nodes.push(await nodeChild(one))
-  await waitFor('all have everything', async () => {
-    const state = await client.call('CLUSTER', 'STATE')
-    return isAtRest(state) && state.split('"isDown":false').length === 4
-  })
+  await untilAtRest(client, isWholeWith(3))
   const set = async (value: string): Promise<boolean> => {
     const replies = await Promise.all(ports.map(async (port) => (await connectTo(port)).call('SET', 'last', value)))
     return replies.includes('+OK\r\n')

@@ -4,11 +4,11 @@
 import {expect, onTestFinished, test, vi} from 'vitest'
 import {nodeLogFileSystem} from '../../../src/datalog/log-fs.ts'
 import {LARGE_BODY_BYTES} from '../../../src/record/log-entry.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
-import {connectTo, isAtRest, liveNode, nodeChild, pipeline} from '../live-node.ts'
+import {connectTo, liveNode, nodeChild, pipeline} from '../live-node.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
+import {untilAtRest, isWholeWith} from '../../support/cluster.ts'
 
 const LARGE = Buffer.alloc(LARGE_BODY_BYTES + 1, 'v')
 
@@ -82,10 +82,7 @@ test("a large write waits for its replica's file too", {tags: ['ci']}, async () 
   const disk = blockableDisk(dataDir)
   const master = await liveNode({dataDir: tempDir('unwritten').path})
   await liveNode({dataDir, join: [master.address]})
-  await waitFor('the cluster is at rest', async () => {
-    const state = await callOnce(master.address.port, 'CLUSTER', 'STATE')
-    return isAtRest(state) && state.split('"peerPort"').length === 3
-  })
+  await untilAtRest(master, isWholeWith(2))
   const [writer, reader] = [await connectTo(master), await connectTo(master)]
   let tag = 0
   while ((await reader.call('SET', `{t${tag}}idle`, 'old')) !== '+OK\r\n') tag++

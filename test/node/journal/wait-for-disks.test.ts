@@ -2,10 +2,9 @@
 import {existsSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, test} from 'vitest'
-import {callOnce} from '../../support/database-nodes.ts'
 import {tempDir} from '../../support/temp.ts'
-import {waitFor} from '../../support/wait.ts'
-import {connectTo, isAtRest, liveNode, pipeline} from '../live-node.ts'
+import {connectTo, liveNode, pipeline} from '../live-node.ts'
+import {untilAtRest} from '../../support/cluster.ts'
 
 const disks = (local: number, replicas: number): string => `*2\r\n:${local}\r\n:${replicas}\r\n`
 
@@ -29,11 +28,7 @@ test('WAITAOF counts only replicas that have a disk, through any node', {tags: [
   const joining = {standalonePort: 0, join: [first.address]}
   const second = await liveNode({...joining, dataDir: tempDir('disks').path})
   const diskless = await liveNode(joining)
-  for (const {address} of [diskless, first]) {
-    await waitFor('the cluster is at rest', async () => isAtRest(await callOnce(address.port, 'CLUSTER', 'STATE')), {
-      timeoutMs: 60_000,
-    })
-  }
+  await untilAtRest([diskless, first])
   for (const node of [first, second, diskless]) {
     const client = await connectTo(node.standalone!.port)
     const [, reply] = await pipeline(client, [

@@ -14,7 +14,8 @@ import {encodeBlockHead, readBlock} from '../../../src/datalog/segment/segment-f
 import {encodeFrame} from '../../../src/node/raft-store/format.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, liveNode, nodeChild, pipeline, refusalOf, type NodeChild} from '../live-node.ts'
+import {connectTo, fill, liveNode, nodeChild, pipeline, refusalOf, type NodeChild} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 
 /** A folder of this name is on a disk that is mounted for reading only, in this process. */
 const READ_ONLY = 'read-only'

@@ -25,7 +25,8 @@ import {Recorder} from '../../datalog/recorder.ts'
 import {dumpEngine, dumpServer} from '../../tools/replay/replay-support.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, HOST, isAtRest, liveNode, nodeChild, refusalOf} from '../live-node.ts'
+import {connectTo, liveNode, nodeChild, refusalOf} from '../live-node.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 
 /** A log of some changes that knows all buckets, or only those that have keys. */
 async function logOf(isWhole = true): Promise<{dir: string; subject: TestEngine}> {
@@ -143,8 +144,7 @@ describe('--load', () => {
     const join = [first]
     const dirs = [makeFolder(), makeFolder()]
     const others = await Promise.all(dirs.map((dataDir) => nodeChild({dataDir, join})))
-    const state = async (): Promise<string> => String(await (await connectTo(first.port)).call('CLUSTER', 'STATE'))
-    await waitFor('all have their share', async () => isAtRest(await state()), {timeoutMs: 60_000})
+    await untilAtRest(first)
     const client = await connect(first)
     onTestFinished(() => client.close())
     await Promise.all(keys.map((key) => client.set(key, 'new')))

@@ -11,7 +11,8 @@ import {verifySavefile} from '../../../src/savefile/savefile.ts'
 import {encodeCommand, rawConnection} from '../../support/raw-connection.ts'
 import {sleep, waitFor, within} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, liveNode, nodeChild} from '../live-node.ts'
+import {connectTo, fill, liveNode, nodeChild} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 import type {NodeLog} from '../../../src/node/log.ts'
 
 const refusesConnections = async (port: number): Promise<boolean> =>

@@ -14,7 +14,8 @@ import {run, startChild} from '../../support/child.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import type {NodeLog} from '../../../src/node/log.ts'
-import {connectTo, HOST, liveNode, nodeChild, refusalOf} from '../live-node.ts'
+import {connectTo, liveNode, nodeChild, refusalOf} from '../live-node.ts'
+import {HOST, KV_CHILD, NODE_OPTIONS, untilServing} from '../../support/cluster.ts'
 
 const NOBODY = 65_534
 
@@ -218,12 +219,11 @@ describe('the usual port for other nodes', () => {
 describe('too few file descriptors', () => {
   it('are said in the log, with what to do, and to the clients for whom there are none', async () => {
     const folder = makeFolder()
-    const script = new URL('../../support/kv-child.ts', import.meta.url).pathname
-    const options = {host: HOST, port: 0, maxMemoryBytes: 0, maxMemoryPolicy: 'noeviction', maxClients: 1000}
-    const words = ['-c', 'ulimit -n 100; exec "$0" "$@"', process.execPath, script, JSON.stringify(options)]
+    const options = {...NODE_OPTIONS, maxClients: 1000}
+    const words = ['-c', 'ulimit -n 100; exec "$0" "$@"', process.execPath, KV_CHILD, JSON.stringify(options)]
     const child = startChild('sh', words, {env: {KV_TEST_LOG: folder}})
     onTestFinished(() => void child.process.kill('SIGKILL'))
-    const port = Number((await waitFor('it serves', () => /"port":(\d+)/.exec(child.stdout()) ?? false))[1])
+    const port = await untilServing(child)
     const clients = await Promise.all(Array.from({length: 60}, () => connectTo(port)))
     const first = await clients[0]!.call('CONFIG', 'GET', 'maxclients')
     const max = Number(/(\d+)\r\n$/.exec(first)![1])

@@ -1,8 +1,8 @@
 /** How long a stopping node redirects. */
 import {expect, test} from 'vitest'
-import {callOnce} from '../../support/database-nodes.ts'
 import {waitFor} from '../../support/wait.ts'
 import {connectTo, liveNode} from '../live-node.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 test('a stopping node answers MOVED while a client is connected, and does not wait for the one that sent SHUTDOWN', async () => {
   const first = await liveNode()

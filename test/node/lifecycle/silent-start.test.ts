@@ -8,7 +8,8 @@ import {expect, test} from 'vitest'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, HOST, liveNode, nodeChild} from '../live-node.ts'
+import {connectTo, liveNode, nodeChild} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 
 test('a member that comes back alone answers, and serves when the others are there', {timeout: 90_000}, async () => {
   const dirs = [makeFolder(), makeFolder(), makeFolder()]

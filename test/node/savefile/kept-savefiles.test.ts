@@ -15,8 +15,9 @@ import {nameOfKept, KeptSavefiles, SavedBuckets} from '../../../src/node/savefil
 import {makeRecord} from '../../record/make.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, isAtRest, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
+import {connectTo, fill, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
 import {saveRecords} from '../../savefile/make.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 
 const KEYS = 300
 
@@ -226,7 +227,7 @@ test('saves between which buckets move away keep no more than so many', {tags: [
   const client = await connectTo(node)
   const link = linkTo({node: `${HOST}:${node.address.port}`})
   onTestFinished(() => link.close())
-  await waitFor('both have buckets', async () => isAtRest(await client.call('CLUSTER', 'STATE')))
+  await untilAtRest(client)
   const toId = (await link.state()).members.find(({port}) => port === other.address.port)!.id
   const own: number[] = []
   for (let i = 0; own.length < 2 * SAVEFILES_KEPT_MAX; i++) {

@@ -15,8 +15,9 @@ import {encodeCommand, type Arg, type RawConnection} from '../../support/raw-con
 import {freePort} from '../../support/ports.ts'
 import {sleep, waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, liveNode, nodeChild, pipeline, refusalOf} from '../live-node.ts'
+import {connectTo, fill, liveNode, nodeChild, pipeline, refusalOf} from '../live-node.ts'
 import {meta, smallSavefile} from '../../savefile/make.ts'
+import {HOST} from '../../support/cluster.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
 
 /** A savefile made by a node that held what these commands make. */

@@ -6,7 +6,8 @@
 import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, HOST, isAtRest, liveNode, nodeChild, refusalOf} from '../live-node.ts'
+import {connectTo, liveNode, nodeChild, refusalOf} from '../live-node.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 
 const password = 'open sesame'
 const refusal = {
@@ -24,7 +25,7 @@ test(
     await asked.call('AUTH', password)
     const options = {dataDir: makeFolder(), join: [{host: HOST, port: first.address.port}]}
     const child = await nodeChild({...options, password})
-    await waitFor('both are at rest', async () => isAtRest(await asked.call('CLUSTER', 'STATE')))
+    await untilAtRest(asked)
     child.process.kill('SIGKILL')
     await child.exited
     const {dataDir} = options

@@ -5,7 +5,8 @@
  */
 import {connect} from 'node:net'
 import {expect, test} from 'vitest'
-import {connectTo, HOST, liveNode, refusalOf} from '../live-node.ts'
+import {connectTo, liveNode, refusalOf} from '../live-node.ts'
+import {HOST} from '../../support/cluster.ts'
 
 const password = 'open sesame'
 

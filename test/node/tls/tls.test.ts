@@ -19,11 +19,12 @@ import {BACKLOG} from '../../../src/node/clients/client-ports.ts'
 import {SILENT_LOG, type NodeLog} from '../../../src/node/log.ts'
 import {Authority, type Issued} from '../../support/certificates.ts'
 import {startChild} from '../../support/child.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
-import {connectTo, HOST, isAtRest, liveNode, refusalOf} from '../live-node.ts'
+import {connectTo, liveNode, refusalOf} from '../live-node.ts'
+import {callOnce} from '../../support/raw-connection.ts'
+import {HOST, untilAtRest} from '../../support/cluster.ts'
 import type {Address} from '../../../src/base/address.ts'
 import type {TlsOptions} from '../../../src/client/connection/access.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
@@ -82,7 +83,7 @@ describe('a recorder between clients and nodes, and between nodes', () => {
       fronts.push(front)
       standalones.push(await recorder(node.standalone!.port, ofClients!))
     }
-    await waitFor('copies', async () => isAtRest((await ask(fronts[1]!, access, 'CLUSTER', 'STATE'))!))
+    await untilAtRest({call: async (...words) => (await ask(fronts[1]!, access, ...words.map(String)))!})
     await ask(fronts[0]!, access, 'ACL', 'SETUSER', 'app', 'on', '>a-known-password', '~a-*', '+@all')
     const value = 'a-known-value'.repeat(100_000)
     for (const address of [fronts[0]!, ...standalones]) {
@@ -119,7 +120,7 @@ describe('ports', () => {
       const tls = authority.node({isOnly: false})
       const first = await liveNode({tls, tlsPort: 0, adminPort: 0})
       const second = await liveNode({tls, tlsPort: 0, join: [first.address]})
-      await waitFor('rest', async () => isAtRest(await callOnce(first.address.port, 'CLUSTER', 'STATE')))
+      await untilAtRest(first)
       const ports = async (address: Address, options: ConnectionOptions): Promise<number[]> =>
         [...(await ask(address, options, 'CLUSTER', 'NODES'))!.matchAll(/:(\d+)@/g)].map(([, port]) => Number(port))
       for (const options of [{}, trusting])
@@ -343,7 +344,7 @@ describe("a node's certificate", () => {
     const first = await liveNode()
     const second = await liveNode({tls: authority.node({isOnly: false}), join: [first.address]})
     const third = await liveNode({join: [second.address]})
-    await waitFor('rest', async () => isAtRest(await callOnce(third.address.port, 'CLUSTER', 'STATE')))
+    await untilAtRest(third)
   })
 
   test(

@@ -13,10 +13,10 @@ import {contentOf, runAll} from '../../redis-files/content.ts'
 import {FAR_MS, LIBRARY, randomData} from '../../redis-files/random-data.ts'
 import {PEERS, nodeWithDatabases} from '../../redis-files/support.ts'
 import {Authority} from '../../support/certificates.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {Mover, oldServer, replicaOf, untilReplicated, urlOf, withoutOwnTimes} from './support.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 const lines = (...texts: string[]): string[][] => texts.map((text) => text.split(' '))
 

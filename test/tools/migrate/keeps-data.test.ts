@@ -7,10 +7,10 @@ import {expect, test} from 'vitest'
 import {connectTo, pipeline} from '../../node/live-node.ts'
 import {runAll} from '../../redis-files/content.ts'
 import {nodeWithDatabases} from '../../redis-files/support.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {waitFor} from '../../support/wait.ts'
 import {backUp} from '../backup/support.ts'
 import {Mover, oldServer, urlOf} from './support.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 const lines = (...texts: string[]): string[][] => texts.map((text) => text.split(' '))
 

@@ -11,7 +11,7 @@ import {bytesOf, fileOf, text} from '../../rdb/support.ts'
 import {runAll} from '../../redis-files/content.ts'
 import {importInto, newPath, nodeWithDatabases} from '../../redis-files/support.ts'
 import {send} from '../../released/content.ts'
-import {callOnce} from '../../support/database-nodes.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 import type {ReplayReport} from '../../../src/tools/replay/result.ts'
 
 const lines = (all: string): string[][] => all.split(';').map((line) => line.trim().split(' '))

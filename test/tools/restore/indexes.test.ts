@@ -5,9 +5,9 @@ import {encodeCatalog} from '../../../src/record/catalog.ts'
 import {LOG_NOTE} from '../../../src/record/log-entry.ts'
 import {runAll} from '../../redis-files/content.ts'
 import {nodeWithDatabases} from '../../redis-files/support.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {backUp} from '../backup/support.ts'
 import {failureOf, restoreInto} from './support.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 test('a database is refused if its keys would fit, but its index would not', {tags: ['ci']}, async () => {
   const {address, plain} = await nodeWithDatabases()

@@ -18,11 +18,12 @@ import {randomData} from '../../redis-files/random-data.ts'
 import {newPath, nodeWithDatabases} from '../../redis-files/support.ts'
 import {BACKUP_FIXTURE} from '../../released/backup.ts'
 import {send} from '../../released/content.ts'
-import {NODE_OPTIONS, callOnce} from '../../support/database-nodes.ts'
+import {DATABASE_OPTIONS} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {backUp} from '../backup/support.ts'
 import {failureOf, interrupted, restoreInto, storedKeys} from './support.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 import type {RunningNode} from '../../../src/node/options.ts'
 
 const MB = 1024 * 1024
@@ -35,7 +36,7 @@ let source: RunningNode
 let backup: string
 
 beforeAll(async () => {
-  source = await startNode({...NODE_OPTIONS, hasWatchdog: false, databases: 32})
+  source = await startNode({...DATABASE_OPTIONS, hasWatchdog: false, databases: 32})
   const {port} = source.standalone!
   await runAll(port, randomData({seed: 7, keys: 60, parts: 1_500, hasFieldExpiry: true}))
   await send(port, [

@@ -16,11 +16,12 @@ import {flushEvent} from '../../../src/tools/restore/flush-event.ts'
 import {undoFlush, type UndoOptions, type UndoResult} from '../../../src/tools/restore/undo.ts'
 import {connectTo} from '../../node/live-node.ts'
 import {runAll} from '../../redis-files/content.ts'
-import {DatabaseNodes, NODE_OPTIONS, callOnce} from '../../support/database-nodes.ts'
+import {DatabaseNodes, DATABASE_OPTIONS} from '../../support/database-nodes.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {backUp} from '../backup/support.ts'
 import {failureOf, interrupted, restoreInto, storedKeys} from './support.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 
 const cluster = new DatabaseNodes()
 const dir = tempDir('log').path
@@ -86,7 +87,14 @@ async function startLog(nodes: DatabaseNodes, folder: string): Promise<void> {
   const join = [nodes.nodes[0]!.address]
   const dataLog = {dir: folder, ack: 'sync', segmentBytes: 2 ** 22, isDaily: false, isCompressed: false} as const
   nodes.nodes.push(
-    await startNode({...NODE_OPTIONS, hasWatchdog: false, join, isVoterOnly: true, dataLog, dataDir: `${folder}/node`}),
+    await startNode({
+      ...DATABASE_OPTIONS,
+      hasWatchdog: false,
+      join,
+      isVoterOnly: true,
+      dataLog,
+      dataDir: `${folder}/node`,
+    }),
   )
   const asking = new ClusterLink(join, {})
   const isOn = async (): Promise<boolean> => (await asking.state()).members.some((one) => one.isLogOn && !one.isDown)

@@ -4,13 +4,15 @@
  * @module-tag ci
  */
 import {expect, onTestFinished, test} from 'vitest'
-import {isAtRest, liveNode} from '../../../node/live-node.ts'
-import {callOnce, DatabaseNodes} from '../../../support/database-nodes.ts'
+import {liveNode} from '../../../node/live-node.ts'
+import {DatabaseNodes} from '../../../support/database-nodes.ts'
 import {needsPrograms} from '../../../support/programs.ts'
 import {startRedis} from '../../../support/redis.ts'
 import {waitFor} from '../../../support/wait.ts'
 import {kv} from '../../kv-command.ts'
 import {scanned, sorted, typistAt} from './support.ts'
+import {callOnce} from '../../../support/raw-connection.ts'
+import {startCluster} from '../../../support/cluster.ts'
 import type {RunningNode} from '../../../../src/node/options.ts'
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f']
@@ -22,10 +24,8 @@ function settingOf(nodes: readonly RunningNode[], name: string): Promise<(string
 }
 
 test('a cluster without standalone ports takes keys of several buckets, and CONFIG SET for all nodes', async () => {
-  const first = await liveNode()
-  const nodes = [first, await liveNode({join: [first.address]})]
-  for (const {address} of nodes)
-    await waitFor('nothing moves', async () => isAtRest(await callOnce(address.port, 'CLUSTER', 'STATE')))
+  const nodes = await startCluster(2, liveNode)
+  const first = nodes[0]!
   const type = await typistAt(first.address.port)
   await type(`MSET ${NAMES.map((name) => `${name} ${name}${name}`).join(' ')}`)
   expect(await type('MGET f none a f')).toEqual(['ff', null, 'aa', 'ff'])

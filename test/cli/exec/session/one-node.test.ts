@@ -4,8 +4,8 @@ import {connect, createServer, type AddressInfo} from 'node:net'
 import {expect, onTestFinished, test} from 'vitest'
 import {startScriptedServer} from '../../../client/scripted-server.ts'
 import {connectTo, liveNode, pipeline} from '../../../node/live-node.ts'
-import {callOnce} from '../../../support/database-nodes.ts'
 import {scanned, sorted, typistAt} from './support.ts'
+import {callOnce} from '../../../support/raw-connection.ts'
 import type {NodeOptions} from '../../../../src/node/options.ts'
 
 /** `application` writes through the standalone port, and `clusterClient` through the cluster port. */

@@ -4,9 +4,10 @@
  * @module-tag ci
  */
 import {afterAll, beforeAll, beforeEach, expect, test} from 'vitest'
-import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
+import {DatabaseNodes} from '../../../support/database-nodes.ts'
 import {plainReply, type PlainReply} from '../../../support/plain-reply.ts'
 import {waitFor} from '../../../support/wait.ts'
+import {callOnce} from '../../../support/raw-connection.ts'
 
 const cluster = new DatabaseNodes()
 const standalonePorts = (): number[] => cluster.nodes.map(({standalone}) => standalone!.port)

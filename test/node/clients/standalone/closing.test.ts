@@ -5,8 +5,8 @@
  */
 import {afterAll, beforeAll, describe, expect, onTestFinished, test} from 'vitest'
 import {ProxyProcess} from '../../../proxy/proxy-process.ts'
-import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
-import {encodeCommand, type RawConnection} from '../../../support/raw-connection.ts'
+import {DatabaseNodes} from '../../../support/database-nodes.ts'
+import {encodeCommand, callOnce, type RawConnection} from '../../../support/raw-connection.ts'
 import {connectTo} from '../../live-node.ts'
 
 const cluster = new DatabaseNodes()

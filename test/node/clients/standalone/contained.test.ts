@@ -4,9 +4,10 @@
  * @module-tag ci
  */
 import {afterAll, beforeAll, expect, test} from 'vitest'
-import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
+import {DatabaseNodes} from '../../../support/database-nodes.ts'
 import {waitFor} from '../../../support/wait.ts'
 import {connectTo, pipeline} from '../../live-node.ts'
+import {callOnce} from '../../../support/raw-connection.ts'
 import type {RunningNode} from '../../../../src/node/options.ts'
 
 const cluster = new DatabaseNodes()

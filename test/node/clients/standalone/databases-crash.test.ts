@@ -1,9 +1,10 @@
 /** @module-tag release */
 import {expect, test} from 'vitest'
-import {callOnce} from '../../../support/database-nodes.ts'
 import {freePort} from '../../../support/ports.ts'
 import {waitFor} from '../../../support/wait.ts'
-import {HOST, connectTo, isAtRest, nodeChild, pipeline, type NodeChild} from '../../live-node.ts'
+import {connectTo, nodeChild, pipeline, type NodeChild} from '../../live-node.ts'
+import {callOnce} from '../../../support/raw-connection.ts'
+import {HOST, untilAtRest} from '../../../support/cluster.ts'
 
 test('MOVE loses no key when a master is killed, and INFO answers without a majority', async () => {
   const nodes: (NodeChild & {standalonePort: number})[] = []
@@ -14,8 +15,7 @@ test('MOVE loses no key when a master is killed, and INFO answers without a majo
       standalonePort,
     })
   }
-  for (const {port} of nodes)
-    await waitFor('the cluster is at rest', async () => isAtRest(await callOnce(port, 'CLUSTER', 'STATE')))
+  await untilAtRest(nodes)
   const replies = await Promise.all(nodes.map(({port}) => callOnce(port, 'EXISTS', '{0}')))
   const [victim] = nodes.splice(replies.indexOf(':0\r\n'), 1)
   const port = nodes[0]!.standalonePort

@@ -6,8 +6,8 @@
  */
 import {afterAll, afterEach, beforeAll, describe, expect, test} from 'vitest'
 import {ProxyProcess, pipeline} from '../../../proxy/proxy-process.ts'
-import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
-import {encodeCommand, type RawConnection} from '../../../support/raw-connection.ts'
+import {DatabaseNodes} from '../../../support/database-nodes.ts'
+import {encodeCommand, callOnce, type RawConnection} from '../../../support/raw-connection.ts'
 import {connectTo} from '../../live-node.ts'
 
 const cluster = new DatabaseNodes()

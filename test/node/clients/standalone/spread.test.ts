@@ -8,12 +8,12 @@ import {afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test}
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {tagBucket} from '../../../../src/base/database-tag.ts'
 import * as rules from '../../../../src/protocol/spread-rules.ts'
-import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
+import {DatabaseNodes} from '../../../support/database-nodes.ts'
 import {plainReply, type PlainReply} from '../../../support/plain-reply.ts'
 import {waitFor} from '../../../support/wait.ts'
 import {connectTo, pipeline} from '../../live-node.ts'
 import type {RunningNode} from '../../../../src/node/options.ts'
-import type {Arg, RawConnection} from '../../../support/raw-connection.ts'
+import {callOnce, type Arg, type RawConnection} from '../../../support/raw-connection.ts'
 
 type Line = string | readonly Arg[]
 
