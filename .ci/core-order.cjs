@@ -11,7 +11,7 @@ const ORDERS = {
     'replication/',
     'catalog/ cut-off.ts log-duty.ts reclaim/ stale-copies.ts',
     'bucket-roles.ts engine-port.ts',
-    'injected-bugs.ts memory/ recovery/',
+    'inject-bugs.ts memory/ recovery/',
     'inbox.ts membership/',
     'cluster.ts',
     'survivor.ts',

@@ -15,7 +15,7 @@ import {prose} from '../src/cli/framework/help-text.ts'
 import {readStdin} from '../src/cli/input/stdin.ts'
 import {evalRequest} from '../src/cli/exec/script-file.ts'
 import {KvError} from '../src/errors.ts'
-import type {Argument} from '../src/client/protocol/encoder.ts'
+import type {Argument} from '../src/resp/request-encoder.ts'
 
 export default class Exec extends BaseCommand {
   static override summary = 'Send one data command to the cluster.'

@@ -32,10 +32,10 @@ import {Subscription, type SubscribeOptions} from './pubsub/subscription.ts'
 import {runTransaction, type TransactionOptions, type TransactionResult} from './batch/run-transaction.ts'
 import {formatAddress, type Address} from '../base/address.ts'
 import type {SetOptions, Value} from './commands/commands.ts'
-import type {Argument} from './protocol/encoder.ts'
 import type {KvReply} from './protocol/plain-reply.ts'
 import type {Transaction} from './batch/transaction.ts'
 import {KvIndex} from './types/kv-index.ts'
+import type {Argument} from '../resp/request-encoder.ts'
 
 /** Options of a `set` that also returns the previous value. */
 export interface SetAndGetOptions extends SetOptions, CallOptions {

@@ -24,9 +24,9 @@ import {followCursor} from './types/value-scan.ts'
 import {CLIENT_SCAN_COUNT} from './limits.ts'
 import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../base/modules.ts'
 import type {Connection} from './connection/connection.ts'
-import type {Argument} from './protocol/encoder.ts'
 import type {CallOptions} from './options.ts'
 import type {Router} from './routing/router.ts'
+import type {Argument} from '../resp/request-encoder.ts'
 
 /** Buckets that a scan looks at together. */
 const CLIENT_SCAN_WINDOW_BUCKETS = 256

@@ -3,6 +3,7 @@
 import type {CorePlace} from '../base/core-place.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
 import type {SettingValues} from '../settings/table.ts'
+import type {InjectedBugs} from '../base/injected-bugs.ts'
 
 type RequiredSetting = 'maxMemoryBytes' | 'maxMemoryPolicy' | 'maxClients' | 'clientIdleTimeoutS'
 /** One field for each row of settings/table.ts. An absent one has the row's default. */
@@ -121,7 +122,7 @@ export interface NodeOptions extends SettingOptions {
   /** Present if the node is one of the cores of `kv node start --cores`. */
   readonly core?: CoreOptions
   /** Bugs that are injected on purpose, to show that the tester finds them (KV_PLANT). */
-  readonly injectedBugs?: ReadonlySet<string>
+  readonly injectedBugs?: InjectedBugs
   /**
    * Maps a peer's address (host:port) to the one to dial instead, so that a tester can insert a proxy (KV_PEER_VIA).
    */

@@ -5,7 +5,7 @@
 import {once} from 'node:events'
 import {connect} from 'node:net'
 import {ReplyCounter} from '../../src/client/protocol/reply-counter.ts'
-import {encodeRequest} from '../../src/client/protocol/encoder.ts'
+import {encodeRequest} from '../../src/resp/request-encoder.ts'
 
 const CONNECTIONS = 8
 const PIPELINE = 100

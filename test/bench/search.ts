@@ -7,9 +7,9 @@ import {programsOf} from './programs.ts'
 import {figure, markdownTable} from './report.ts'
 import {withServers, type Server} from './server.ts'
 import {IN_MEMORY_SETUP, RANDOM, sample} from './table/cpu.ts'
-import type {Argument} from '../../src/client/protocol/encoder.ts'
 import type {PartOptions} from './options.ts'
 import {seededRandom} from '../support/random.ts'
+import type {Argument} from '../../src/resp/request-encoder.ts'
 
 const DIMENSIONS = 768
 const LATENT = 96

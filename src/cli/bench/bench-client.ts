@@ -10,12 +10,12 @@
  */
 import type {Socket} from 'node:net'
 import type {Address} from '../../base/address.ts'
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import type {Reply} from '../../client/protocol/reply.ts'
 import {ReplyCounter} from '../../client/protocol/reply-counter.ts'
 import {loginOf} from '../../client/connection/handshake.ts'
 import {openSocket} from '../../client/connection/socket.ts'
 import {KvError} from '../../errors.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {RequestSource} from './requests.ts'
 import type {Stats} from './stats.ts'
 import type {Access} from '../../client/connection/access.ts'

@@ -1,7 +1,7 @@
 /** Which operations a run consists of, and in what proportion: `get:9,set:1`, or a name for such a list, `queue`. */
-import type {Argument} from '../../client/protocol/encoder.ts'
 import {KvError} from '../../errors.ts'
 import {typedList} from '../../tools/text/pasted-text.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 export interface BenchScript {
   readonly source: Buffer

@@ -2,8 +2,8 @@
  * Pre-encoded requests. Each operation is encoded once, and a request is a copy of that template with its key's digits
  * overwritten. That costs a copy of a few hundred bytes per request, and no object.
  */
-import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
 import {OPERATIONS, type BenchScript, type OperationName, type Share} from './mix.ts'
+import {encodeRequest, type Argument} from '../../resp/request-encoder.ts'
 
 /** Digits of a key's number; every key is equally long. */
 const KEY_DIGITS = 10

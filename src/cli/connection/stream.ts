@@ -4,10 +4,10 @@
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ReplyDecoder} from '../../client/protocol/decoder.ts'
-import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
 import {shakeHands} from '../../client/connection/handshake.ts'
 import {openSocket} from '../../client/connection/socket.ts'
 import {KvError} from '../../errors.ts'
+import {encodeRequest, type Argument} from '../../resp/request-encoder.ts'
 import type {Reply} from '../../client/protocol/reply.ts'
 import type {Access} from '../../client/connection/access.ts'
 

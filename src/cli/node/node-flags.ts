@@ -10,6 +10,7 @@ import {LOG_LEVELS, type LogLevel} from '../../node/logger.ts'
 import {securityFlags, securityOptions, type SecurityFlags, type SecurityOptions} from './security-flags.ts'
 import {cleanTyped} from '../../tools/text/pasted-text.ts'
 import type {NodeOptions} from '../../node/options.ts'
+import type {InjectedBugs} from '../../base/injected-bugs.ts'
 
 export const nodeFlags = {
   host: Flags.string({
@@ -118,7 +119,7 @@ export function networkOptions(flags: NodeFlags): NetworkOptions & SecurityOptio
  * Deliberate bugs, with which the testers are tested. They need a second variable, so that nobody turns them on by
  * accident.
  */
-export function injectedBugsOf(env: NodeJS.ProcessEnv): ReadonlySet<string> {
+export function injectedBugsOf(env: NodeJS.ProcessEnv): InjectedBugs {
   const names = (env['KV_PLANT'] ?? '').split(',').filter(Boolean)
   if (names.length === 0) return new Set()
   if (env['KV_ALLOW_PLANTS'] !== '1') {
@@ -129,7 +130,7 @@ export function injectedBugsOf(env: NodeJS.ProcessEnv): ReadonlySet<string> {
     )
   }
   process.stderr.write(`*** KV_PLANT=${names.join(',')}: this node has bugs on purpose. ***\n`)
-  return new Set(names)
+  return new Set(names) as InjectedBugs
 }
 
 /**

@@ -22,10 +22,10 @@ import {AS_TEXT, streamAck, streamAdd, streamDelete, streamRange, streamTrim} fr
 import type {Ids, StreamAddOptions, StreamRangeOptions, TrimOptions} from '../commands/stream-commands.ts'
 import type {KvError} from '../../errors.ts'
 import type {Entries, SetOptions, Value} from '../commands/commands.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** The result of one command of a pipeline: its value or its error. */
 export type PipelineResult<T = unknown> =

@@ -17,9 +17,9 @@ import {
 import {AS_TEXT, streamAck, streamAdd, streamDelete, streamRange, streamTrim} from '../commands/stream-commands.ts'
 import type {Ids, StreamAddOptions, StreamEntry, StreamRangeOptions, TrimOptions} from '../commands/stream-commands.ts'
 import type {Entries, SetOptions, Value} from '../commands/commands.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {KvReply} from '../protocol/plain-reply.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** Runs a read immediately, on the transaction's connection. */
 export type ReadNow = <T>(command: Command<T>) => Promise<T>

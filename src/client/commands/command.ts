@@ -5,8 +5,8 @@ import {keyPlaces, keysAt} from './key-positions.ts'
 import {plainReply, type KvReply, toList, toText} from '../protocol/plain-reply.ts'
 import {streamPlaces} from './stream-request.ts'
 import type {Connection} from '../connection/connection.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {Reply} from '../protocol/reply.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 export interface Command<T> {
   readonly args: readonly Argument[]

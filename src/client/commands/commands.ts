@@ -16,8 +16,8 @@ import {
   toTtlMs,
   unexpected,
 } from '../protocol/plain-reply.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {Reply} from '../protocol/reply.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** A value to be stored: text (UTF-8), a number (in decimal) or bytes. */
 export type Value = string | number | bigint | Uint8Array

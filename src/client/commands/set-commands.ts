@@ -2,9 +2,9 @@
 import {commonBucket, usage, type Command} from './command.ts'
 import {read, write, type Value} from './commands.ts'
 import {toBoolean, toBuffer, toBuffers, toInteger, toList, toText, toTexts} from '../protocol/plain-reply.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {Reply} from '../protocol/reply.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** How several sets become one. */
 export type Combination = 'UNION' | 'INTER' | 'DIFF'

@@ -14,10 +14,10 @@ import {
   toTexts,
   unexpected,
 } from '../protocol/plain-reply.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {Reply} from '../protocol/reply.ts'
 import type {Combination} from './set-commands.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** Members and their scores: an object, a Map, or any iterable of pairs. */
 export type Scores = Readonly<Record<string, number>> | Iterable<readonly [Key, number]>

@@ -5,7 +5,7 @@ import {bucketOf, type Key} from '../routing/key-bucket.ts'
 import {waitLimitMs, type CallOptions, type WaitOptions} from '../options.ts'
 import {toBuffer, toInteger, toList, toMap, toText, toTexts, unexpected} from '../protocol/plain-reply.ts'
 import {isList, replyEntries, type Reply} from '../protocol/reply.ts'
-import type {Argument} from '../protocol/encoder.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** The number of entries that a call asks for by default. */
 const COUNT_DEFAULT = 100

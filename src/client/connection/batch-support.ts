@@ -10,7 +10,7 @@
  */
 import {parseHello} from '../../protocol/kvbatch.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
-import type {Argument} from '../protocol/encoder.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 const ASK_INTERVAL_MS = 1_000
 

@@ -21,7 +21,6 @@ import {GOODBYE} from '../../resp/goodbye.ts'
 import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {ReplyDecoder} from '../protocol/decoder.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import {BatchSupport} from './batch-support.ts'
 import {closedText, lossError, sentence} from './loss.ts'
@@ -30,6 +29,7 @@ import {isError, replyText, type Push, type Reply} from '../protocol/reply.ts'
 import {RequestWriter} from '../protocol/request-writer.ts'
 import {openSocket} from './socket.ts'
 import {CLIENT_GOODBYE_TIMEOUT_MS, CLIENT_READ_BYTES} from '../limits.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 export interface ConnectionOptions extends HandshakeOptions {
   /** The time limit for establishing the TCP connection, in milliseconds. */

@@ -8,10 +8,10 @@ import {DEFAULT_USER} from '../../base/user-names.ts'
 import {KvError} from '../../errors.ts'
 import type {Address} from '../../base/address.ts'
 import type {Access} from './access.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import {connectError} from './socket.ts'
 import {isError, replyEntries, replyText, type ErrorReply, type Reply} from '../protocol/reply.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 export interface HandshakeOptions extends Access {
   /**

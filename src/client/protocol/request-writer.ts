@@ -7,8 +7,8 @@
  * copied one by one, which is faster than a call into C++. A string that turns out not to be ASCII is then encoded
  * properly.
  */
-import type {Argument} from './encoder.ts'
 import {ClientError} from '../errors.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** A connection's encoded requests are buffered in slabs of this size until they are sent. */
 const CLIENT_WRITE_SLAB_BYTES = 64 * 1024

@@ -29,10 +29,10 @@ import {checkArguments} from '../protocol/request-writer.ts'
 import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_GOODBYE_TIMEOUT_MS} from '../limits.ts'
 import {backoffMs, classify, isHopeless, noNodeServes, withDoubt} from './retry.ts'
 import type {Connection} from '../connection/connection.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'
 import type {ServerLink} from '../connection/server-link.ts'
 import type {Routes} from './routes.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** A longer time limit is treated as none, to stay within the range of timers. */
 const FOR_EVER_MS = 2 ** 30

@@ -28,9 +28,9 @@ import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
 import {backoffMs, classify, isHopeless, noNodeServes, withDoubt} from './retry.ts'
 import type {Connection, Pending} from '../connection/connection.ts'
 import type {ServerLink} from '../connection/server-link.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'
 import type {Call, Routes} from './routes.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 export class Operation<T> implements Call {
   readonly command: Command<T>

@@ -23,8 +23,8 @@ import type {KvError} from '../../errors.ts'
 import type {CallOptions, Settings} from '../options.ts'
 import type {ServerLink} from '../connection/server-link.ts'
 import type {Part, Waiter, Routes} from './routes.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {SlotMap} from './slot-map.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 export type ToolOptions = Omit<ConnectionOptions, 'signal' | 'onPush' | 'onClose'>
 

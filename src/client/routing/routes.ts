@@ -4,9 +4,9 @@ import type {Command} from '../commands/command.ts'
 import type {Connection, ReplySink} from '../connection/connection.ts'
 import type {ServerLink} from '../connection/server-link.ts'
 import type {CallOptions, Settings} from '../options.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {Sender} from './attempts.ts'
 import type {Topology} from './topology.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** An object that closes with the client. If it needs the connections to finish, it returns a promise. */
 export interface Part {

@@ -2,8 +2,8 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {Connection} from '../connection/connection.ts'
 import type {ServerLink} from '../connection/server-link.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {Reply} from '../protocol/reply.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 const UNBLOCK_PAUSE_MS = 10
 

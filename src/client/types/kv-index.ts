@@ -1,7 +1,7 @@
 /** A search index. Any node answers for the whole cluster. */
-import type {Argument} from '../protocol/encoder.ts'
 import type {KvReply} from '../protocol/plain-reply.ts'
 import type {CallOptions} from '../options.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 export interface SearchOptions extends CallOptions {
   /** The values of `$name` in the query. Pass users' input here, since it needs no escapes. */

@@ -3,10 +3,10 @@ import {sha1} from '../../base/sha1.ts'
 import {typedCommand} from '../commands/command.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import {asKeys, type Key} from '../routing/key-bucket.ts'
-import type {Argument} from '../protocol/encoder.ts'
 import type {CallOptions} from '../options.ts'
 import type {KvReply} from '../protocol/plain-reply.ts'
 import type {Router} from '../routing/router.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 export interface ScriptOptions {
   /** The node rejects any write by the script, so the client may retry it like a read. */

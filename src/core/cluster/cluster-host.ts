@@ -8,6 +8,7 @@ import type {LogPositions} from '../../record/log-position.ts'
 import type {MemberInfo} from './map/member.ts'
 import type {LogSink, JournalSink} from '../../record/log-entry.ts'
 import type {Client} from './clients.ts'
+import type {InjectedBugs} from '../../base/injected-bugs.ts'
 
 export interface PeerAddress {
   readonly id: string
@@ -72,5 +73,5 @@ export interface ClusterOptions {
   /** The log of this node's own buckets. Absent if the node has no disk or is a data-log node. */
   readonly journal?: JournalOptions
   /** The injected bugs that KV_PLANT names. */
-  readonly injectedBugs: ReadonlySet<string>
+  readonly injectedBugs: InjectedBugs
 }

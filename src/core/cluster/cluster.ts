@@ -41,7 +41,7 @@ import {LogDuty} from './log-duty.ts'
 import {Membership} from './membership/membership.ts'
 import {OwnDisk} from './recovery/own-disk.ts'
 import {parseEntry, type MapEntry} from './map/entry.ts'
-import {fillLost, injectBugs, splitTransactions} from './injected-bugs.ts'
+import {fillLost, injectBugs, splitTransactions} from './inject-bugs.ts'
 import {Gate} from './replication/gate.ts'
 import type {ClusterHost, ClusterOptions} from './cluster-host.ts'
 import type {RaftEntry, RaftSnapshot} from './consensus/types.ts'
@@ -50,6 +50,7 @@ import type {Journal} from './replication/journal.ts'
 import type {Roles} from './replication/roles.ts'
 import type {Member, MemberInfo} from './map/member.ts'
 import type {ClusterEngine, MessageRelay, MoveListener, RelayContext} from './engine-port.ts'
+import type {InjectedBugs} from '../../base/injected-bugs.ts'
 
 export class Cluster {
   readonly self: MemberInfo
@@ -165,7 +166,7 @@ export class Cluster {
     this.#injectBugs(injectedBugs)
   }
 
-  #injectBugs(injectedBugs: ReadonlySet<string>): void {
+  #injectBugs(injectedBugs: InjectedBugs): void {
     injectBugs(injectedBugs, this, this.#engine)
     if (injectedBugs.has('split-transaction')) splitTransactions(this.#engine.effects, () => this.flush(this.#now))
   }

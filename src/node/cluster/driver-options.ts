@@ -21,6 +21,7 @@ import type {Engine} from '../../core/engine.ts'
 import type {NodeOptions} from '../options.ts'
 import type {Certificates} from '../tls/certificates.ts'
 import type {Saver} from '../savefile/saver.ts'
+import type {InjectedBugs} from '../../base/injected-bugs.ts'
 
 export interface ClusterDriverOptions {
   readonly nodeId: string
@@ -42,7 +43,7 @@ export interface ClusterDriverOptions {
   /** If true, buckets that were lost with the memory of this node's previous process start again empty. */
   readonly acceptsLoss: boolean
   readonly hasWatchdog: boolean
-  readonly injectedBugs: ReadonlySet<string>
+  readonly injectedBugs: InjectedBugs
   readonly clock: NodeClock
   /** Maps a peer's address (host:port) to the address to dial instead. */
   readonly peerVia: ReadonlyMap<string, Address>

@@ -19,6 +19,7 @@ import {uptime} from 'node:os'
 import {assert} from '../../base/assert.ts'
 import {LEASE_MARGIN_MS} from '../../constants.ts'
 import type {Engine} from '../../core/engine.ts'
+import type {InjectedBugs} from '../../base/injected-bugs.ts'
 
 /**
  * The smallest jump of the wall clock that is detected, given its resolution of 1 ms. Smaller jumps fit in the lease's
@@ -103,7 +104,7 @@ export class NodeClock {
 }
 
 /** Creates the node's clock, which reports each suspend to the cluster core unless `sleep-unnoticed` is injected. */
-export function clockOf(engine: Engine, injectedBugs: ReadonlySet<string> = new Set()): NodeClock {
+export function clockOf(engine: Engine, injectedBugs: InjectedBugs = new Set()): NodeClock {
   const isUnnoticed = injectedBugs.has('sleep-unnoticed')
   return new NodeClock((ms) => void (isUnnoticed || engine.cluster?.membership.slept(ms)))
 }

@@ -1,11 +1,11 @@
 /** The proxy's tunnel to one node: one connection for the streams of all clients (protocol/proxy-talk.ts). */
 import {ReplyDecoder} from '../../client/protocol/decoder.ts'
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {isError, type Reply} from '../../client/protocol/reply.ts'
 import {TUNNEL_HEARTBEAT_MS} from '../../tunnel/limits.ts'
 import {Tunnel} from '../../tunnel/tunnel.ts'
 import {CONNECT_MS} from '../limits.ts'
 import {StreamChannel} from './stream-channel.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {Opening} from '../../protocol/proxy-talk.ts'
 import type {Stream} from '../../tunnel/stream.ts'
 import type {Channel, ChannelListener, NodeHost} from '../host.ts'

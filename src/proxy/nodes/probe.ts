@@ -4,10 +4,10 @@
  * take long.
  */
 import {ReplyDecoder} from '../../client/protocol/decoder.ts'
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {parseHello, type Hello} from '../../protocol/kvbatch.ts'
 import {parseStatus} from '../../protocol/proxy-talk.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {Channel, ChannelListener, NodeHost} from '../host.ts'
 import type {Endpoint} from './node-list.ts'
 

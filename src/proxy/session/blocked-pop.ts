@@ -4,11 +4,11 @@
  * permission or memory, it asks the node that saw the pop to do it (core/routing/entry/last-pops.ts).
  */
 import {crc32} from 'node:zlib'
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {putBackRequest, type PutBack} from '../../protocol/put-back.ts'
 import {UNKNOWN_COMMAND} from '../commands/kinds.ts'
 import {MINUS, lineText} from './replies.ts'
 import {QueuedRequest} from './request-queue.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {SessionHost, Task} from '../host.ts'
 import type {Conversation} from './conversation.ts'
 import type {Link} from './link.ts'

@@ -13,13 +13,13 @@
  * Hot path: `npm run bench -- proxy`.
  */
 import {assert} from '../../base/assert.ts'
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
 import {ERR_SWAPPED} from '../../protocol/spread-rules.ts'
 import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
 import {ABORT, ABORTED, OUTCOME_UNKNOWN, PING, SPOILER, WATCH_FAILED, errorReply} from './replies.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {Channel, SessionHost} from '../host.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'

@@ -5,7 +5,6 @@
  *
  * Hot path: `npm run bench -- proxy`.
  */
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {SHARED_READ_BYTES} from '../../constants.ts'
 import {putBackFor} from '../../protocol/put-back.ts'
 import {releaseRequest, type Request} from '../../resp/request.ts'
@@ -14,6 +13,7 @@ import {UNKNOWN_COMMAND, commandOf, isBlocking, isPlain, type KnownCommand} from
 import {OK, PING, SPOILER, errorReply} from './replies.ts'
 import {QueuedRequest, type RequestQueue} from './request-queue.ts'
 import {keyBucket} from '../../base/crc16.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {Counts} from '../host.ts'
 import type {ReplyMode} from './reply-mode.ts'
 

@@ -7,10 +7,10 @@
  *
  * Hot path: `npm run bench -- route`.
  */
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {LANE_REQUEST_BYTES_MAX, Lane, LaneBatch, LaneRequest, type LaneOwner} from '../../tunnel/lane-batch.ts'
 import {ReplySplitter} from '../../tunnel/reply-splitter.ts'
 import {STREAM_IDLE_MS} from '../../tunnel/limits.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'
 import type {StreamReader} from '../../tunnel/stream.ts'
 import type {SessionHost} from '../host.ts'

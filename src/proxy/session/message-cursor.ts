@@ -2,8 +2,8 @@
  * Tracks which messages a subscriber has received (protocol/message-ids.ts), so that its next node can replay the rest.
  * The cursor also filters out duplicates, and messages that arrive after a later one from the same publisher.
  */
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {formatCursor, parseCursor, type Cursor, type GenerationStart, type Place} from '../../protocol/message-ids.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {SessionHost} from '../host.ts'
 
 /** Added to a cursor's age, to cover the transit times of the cursor and of the replay request. */

@@ -1,8 +1,8 @@
 /**
  * The replies that the proxy makes itself, the stand-in requests that it sends to nodes, and helpers to read replies.
  */
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../protocol/kvbatch.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 
 export const MINUS = 45
 

@@ -3,7 +3,7 @@
  * and they are repeated on the next node connection.
  */
 import {DEFAULT_USER} from '../../base/user-names.ts'
-import {encodeRequest} from '../../client/protocol/encoder.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'
 
 /** The limit for stored setting commands. Each tracking PREFIX and each capability may add one. */

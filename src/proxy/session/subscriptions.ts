@@ -7,8 +7,8 @@
  * disconnected unless it may have missed a message: a Celery worker then closes its other connections too, and loses
  * the job that one of them has popped.
  */
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {INVALIDATIONS_CHANNEL} from '../../protocol/proxy-talk.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {QueuedRequest} from './request-queue.ts'
 
 const STAR = 42

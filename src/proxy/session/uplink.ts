@@ -7,7 +7,6 @@
  * When a session moves to a better node, the old connection stays open until the new one is ready. If the new one
  * fails, say because the password has changed, the session goes on with the old.
  */
-import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {HELLO_REQUEST, parseHello} from '../../protocol/kvbatch.ts'
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
 import {MOVE, NOTICE_START, type Entry, type Replay} from '../../protocol/proxy-talk.ts'
@@ -16,6 +15,7 @@ import {turnsAway} from '../nodes/probe.ts'
 import {Link} from './link.ts'
 import {MINUS, MULTI, PING, errorReply, lineText, startsWith} from './replies.ts'
 import {ReplyReader, type FrameSink} from './reply-reader.ts'
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {Channel, ChannelListener, SessionHost} from '../host.ts'
 import type {Endpoint} from '../nodes/node-list.ts'
 import type {Conversation} from './conversation.ts'

@@ -9,7 +9,7 @@ import {ReplyError} from '../../client/errors.ts'
 import {isError, isList, replyPairs, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
 import {OWN_CLIENT_NAME, type SourceLogin} from '../../protocol/migration.ts'
-import type {Argument} from '../../client/protocol/encoder.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 const CONNECT_MS = 2_000
 const REPLY_MS = 5_000

@@ -17,8 +17,8 @@ import {isTemporary} from '../../client/routing/retry.ts'
 import {retry, type RetryOptions} from '../cluster/retry.ts'
 import type {TagUsers} from '../../base/keys/key-owner.ts'
 import type {DatabaseLayout} from '../../base/spread.ts'
-import type {Argument} from '../../client/protocol/encoder.ts'
 import type {Access} from '../../client/connection/access.ts'
+import type {Argument} from '../../resp/request-encoder.ts'
 
 /** How long a replay retries while the target is unreachable or in a failover. */
 const REPLAY_RETRY_MS = 15_000

@@ -9,10 +9,9 @@ import {selfCommand} from '../../tools/text/shell-quote.ts'
 import {formatCount} from '../../tools/text/units.ts'
 import {untilInterrupted} from '../../tools/cluster/wait.ts'
 import {EXIT} from '../../errors.ts'
-import {INJECTED_BUGS} from '../../core/cluster/injected-bugs.ts'
 import {conclusionLines, leftOutLines, sizeLines} from './report/conclusion.ts'
 import {createDriver} from './drivers/create.ts'
-import {requireInjectedBugs, type ChaosPlan} from './plan.ts'
+import type {ChaosPlan} from './plan.ts'
 import {Screen} from './report/screen.ts'
 import {exitCodeOf, machine, makeFolder, runSession, writeRecord, type SessionOutcome} from './run/session.ts'
 import {runSeeds, type SimTotals} from './simulated/sim-run.ts'
@@ -33,7 +32,6 @@ export interface ChaosOutcome {
 
 /** Errors: E_USAGE for an unknown injected bug; those of `runSession`. */
 export async function runChaos(plan: ChaosPlan, style: ChalkInstance): Promise<ChaosOutcome> {
-  requireInjectedBugs(plan.settings.plants, Object.keys(INJECTED_BUGS))
   const {record, report, exitCode} = plan.target.kind === 'sim' ? await runSim(plan) : await runProcesses(plan, style)
   return {
     lines: conclusionLines(record, report, style),

@@ -17,6 +17,7 @@ import {durationOf, parseFaults, parseWork, type Settings} from './settings.ts'
 import {commandOf, type ChaosFlags} from './flags.ts'
 import {FULL_SIZE, sizeFor, type RunSize} from './machine.ts'
 import {readSavedRun} from './sittings/saved-run.ts'
+import {INJECTED_BUGS, isInjectedBug, type InjectedBug} from '../../base/injected-bugs.ts'
 import type {SittingPlan} from './sittings/sitting.ts'
 import type {FaultKind} from './driver.ts'
 import type {Access} from '../../client/connection/access.ts'
@@ -208,10 +209,17 @@ function faultsOf(flags: SizedFlags, target: Target): FaultKind[] {
   return faults.filter((kind) => kind !== 'power')
 }
 
-/** Rejects --plant for targets on which it has no effect. `requireInjectedBugs` checks the names. */
-function injectedBugsOf(names: readonly string[], target: Target): readonly string[] {
-  if (names.length === 0 || target.kind === 'kv' || target.kind === 'sim') return names
-  throw new KvError('E_USAGE', '--plant is for clusters of kv, real or simulated.')
+/** Rejects --plant for targets on which it has no effect, and suggests the nearest name for an unknown one. */
+function injectedBugsOf(names: readonly string[], target: Target): InjectedBug[] {
+  if (names.length > 0 && target.kind !== 'kv' && target.kind !== 'sim')
+    throw new KvError('E_USAGE', '--plant is for clusters of kv, real or simulated.')
+  return names.map((name) => {
+    if (isInjectedBug(name)) return name
+    const known = Object.keys(INJECTED_BUGS)
+    const near = nearest(name, known)
+    const hint = near === undefined ? `Choose from ${known.join(', ')}.` : `Did you mean ${near}?`
+    throw new KvError('E_USAGE', `There is no planted bug "${name}".`, hint)
+  })
 }
 
 function valueBytes(text: string): number {
@@ -229,17 +237,4 @@ function every(text: string): number {
 function positive(flag: string, value: number): number {
   if (value > 0) return value
   throw new KvError('E_USAGE', `--${flag} must be more than 0.`)
-}
-
-/** Rejects an unknown bug name, and suggests the nearest known one. Errors: E_USAGE. */
-export function requireInjectedBugs(names: readonly string[], known: readonly string[]): void {
-  for (const name of names) {
-    if (known.includes(name)) continue
-    const near = nearest(name, known)
-    throw new KvError(
-      'E_USAGE',
-      `There is no planted bug "${name}".`,
-      near === undefined ? `Choose from ${known.join(', ')}.` : `Did you mean ${near}?`,
-    )
-  }
 }

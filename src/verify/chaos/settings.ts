@@ -5,6 +5,7 @@ import {KvError} from '../../errors.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import {ALL_KINDS, type Kind} from '../workload/kinds.ts'
 import type {FaultKind} from './driver.ts'
+import type {InjectedBug} from '../../base/injected-bugs.ts'
 
 export interface Settings {
   readonly nodes: number
@@ -38,7 +39,7 @@ export interface Settings {
   /** Kinds that this cluster could have, and for which the run is too short. */
   readonly leftOut: readonly FaultKind[]
   readonly seed: number
-  readonly plants: readonly string[]
+  readonly plants: readonly InjectedBug[]
   /** A wrong reply does not end the run, and all violations are counted. */
   readonly keepsGoing: boolean
   /** The prefix of all the tester's keys. */

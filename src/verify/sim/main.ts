@@ -9,6 +9,7 @@ import {parseArgs} from 'node:util'
 import {FAULTS} from './faults/faults.ts'
 import {FENCES} from './fences/fences.ts'
 import {runSeed} from './seed.ts'
+import {isInjectedBug} from '../../base/injected-bugs.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {SimulationResult} from './simulation.ts'
 
@@ -54,7 +55,9 @@ const began = performance.now()
 function runOne(seed: number, trace?: (line: string) => void): SimulationResult {
   const nodes = values.nodes === undefined ? {} : {nodes: Number(values.nodes)}
   const clients = values.clients === undefined ? {} : {clients: Number(values.clients)}
-  const injectedBugs = values.plant === undefined ? {} : {injectedBugs: new Set([values.plant])}
+  const {plant} = values
+  if (plant !== undefined && !isInjectedBug(plant)) throw new Error(`There is no injected bug "${plant}".`)
+  const injectedBugs = plant === undefined ? {} : {injectedBugs: new Set([plant])}
   const faults = values.faults === undefined ? {} : {faults: values.faults.split(',')}
   const disks = values.fsync === undefined ? {} : {fsync: values.fsync as FsyncMode}
   const turns = values['turn-ms'] === undefined ? {} : {turnMs: Number(values['turn-ms'])}

@@ -2,6 +2,7 @@
  * One request or transaction of a simulated client. It goes to the node that last answered for the key, follows MOVED,
  * and is never retried. Its outcome is done, certainly not done, or unknown.
  */
+import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {Finish, Leave, Reply, WorkClient} from '../workload/types.ts'
 import type {Schedule} from './world/schedule.ts'
@@ -106,7 +107,7 @@ export class SimClient implements WorkClient {
 }
 
 export function encode(args: readonly string[]): Buffer {
-  return Buffer.from(`*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`, 'latin1')
+  return encodeRequest(args, 'latin1')
 }
 
 /** Parses RESP2 replies. Their values must not contain line ends. */

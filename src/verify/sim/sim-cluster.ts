@@ -13,6 +13,7 @@ import type {Workload} from '../workload/workload.ts'
 import type {SimNode} from './sim-node.ts'
 import type {SimLog} from './world/sim-log.ts'
 import type {LogMode} from '../../core/cluster/map/member.ts'
+import type {InjectedBugs} from '../../base/injected-bugs.ts'
 
 export interface SimulationOptions {
   readonly seed: number
@@ -56,7 +57,7 @@ export interface SimulationOptions {
    * The share of its memory limit that the fullest node uses when the clients begin; 0 or absent: nodes have no limit.
    */
   readonly fullness?: number
-  readonly injectedBugs?: ReadonlySet<string>
+  readonly injectedBugs?: InjectedBugs
   /** If false, copies are not compared, so an injected bug must show in the clients' replies. */
   readonly comparesCopies?: boolean
   /** Kinds of faults, or all. */

@@ -9,6 +9,7 @@ import type {SimClock} from './world/sim-clock.ts'
 import type {SimJournal} from './world/sim-journal.ts'
 import type {SimLog} from './world/sim-log.ts'
 import type {LogMode} from '../../core/cluster/map/member.ts'
+import type {InjectedBugs} from '../../base/injected-bugs.ts'
 
 export interface SimNodeOptions {
   readonly id: string
@@ -23,7 +24,7 @@ export interface SimNodeOptions {
   readonly schedule: Schedule
   readonly network: Network
   readonly random: Prng
-  readonly injectedBugs: ReadonlySet<string>
+  readonly injectedBugs: InjectedBugs
   readonly workBudget: number
   readonly turnMs: number
   /** Lowers the thresholds, so that small scripts and transactions take the code path of long ones. */

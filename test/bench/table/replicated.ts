@@ -3,7 +3,6 @@
  * servers, which the first one finds cold.
  */
 import {dirname, join} from 'node:path'
-import {encodeRequest} from '../../../src/client/protocol/encoder.ts'
 import {sleep, waitFor} from '../../support/wait.ts'
 import {cpuUs, onLoadCore, redisBenchmark, sum} from '../processes.ts'
 import {requirePeer} from '../programs.ts'
@@ -11,6 +10,7 @@ import {runJobs} from '../scripts.ts'
 import {ask, PATIENCE, withServers, type Server} from '../server.ts'
 import {SET, startReplicated} from './cpu.ts'
 import {pacedLoad} from './paced-load.ts'
+import {encodeRequest} from '../../../src/resp/request-encoder.ts'
 import type {Prng} from '../../../src/base/prng.ts'
 import type {Row, Run, Section} from './row.ts'
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {ReplyDecoder} from '../../../src/client/protocol/decoder.ts'
-import {encodeRequest} from '../../../src/client/protocol/encoder.ts'
+import {encodeRequest} from '../../../src/resp/request-encoder.ts'
 import type {Reply} from '../../../src/client/protocol/reply.ts'
 
 test('a request is an array of bulk strings', () => {

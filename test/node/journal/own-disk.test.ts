@@ -11,8 +11,9 @@ import {sleep, waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {limitFiles} from '../limit-files.ts'
 import {connectTo, nodeChild, pipeline, refusalOf} from '../live-node.ts'
-import {HOST, untilAtRest} from '../../support/cluster.ts'
+import {HOST, untilAtRest, stateOf} from '../../support/cluster.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
+import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 
 const MISCONF = /^-MISCONF Errors writing to the AOF file: File too large/
 
@@ -83,13 +84,10 @@ test.each(['always', 'everysec'] as const)(
     await nodeChild({dataDir: makeFolder(), join})
     const failing = await nodeChild({dataDir: makeFolder(), join})
     const client = await connectTo(first.port)
-    const masters = async (): Promise<number> => {
-      const {members} = JSON.parse((await client.call('CLUSTER', 'STATE')).replace(/^[^{]*/, '')) as {
-        members: {port: number; masters: number; copies: number}[]
-      }
-      return members.find(({port}) => port === failing.port)!.masters
-    }
-    await untilAtRest(client, ({members}) => members.find(({port}) => port === failing.port)!.masters > 5000)
+    const mastersIn = ({members}: ClusterState): number => members.find(({port}) => port === failing.port)!.masters
+    const masters = async (): Promise<number> => mastersIn((await stateOf(client))!)
+    const untilSpread = (): Promise<void> => untilAtRest(client, (state) => mastersIn(state) > 5000)
+    await untilSpread()
     limitFiles(failing.process.pid!, 1)
     const hasNone = async (): Promise<boolean> => {
       // Keys of many buckets: some are written there until it has none. Who waits for its disk is cut off.
@@ -114,7 +112,7 @@ test.each(['always', 'everysec'] as const)(
       expect(await masters()).toBeGreaterThan(0)
     }
     limitFiles(failing.process.pid!, null)
-    await waitFor('it has some again', isSpread, {timeoutMs: 60_000})
+    await untilSpread()
   },
 )
 

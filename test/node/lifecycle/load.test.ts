@@ -26,7 +26,7 @@ import {dumpEngine, dumpServer} from '../../tools/replay/replay-support.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {connectTo, liveNode, nodeChild, refusalOf} from '../live-node.ts'
-import {HOST, untilAtRest} from '../../support/cluster.ts'
+import {HOST, untilAtRest, stateOf} from '../../support/cluster.ts'
 
 /** A log of some changes that knows all buckets, or only those that have keys. */
 async function logOf(isWhole = true): Promise<{dir: string; subject: TestEngine}> {
@@ -151,8 +151,8 @@ describe('--load', () => {
     for (const {process} of others) process.kill('SIGKILL')
     await Promise.all(others.map(({exited}) => exited))
     await Promise.all(dirs.map((dataDir) => nodeChild({dataDir, join})))
-    const lostIn = (text: string): string | undefined => /"lost":"([^"]+)"/.exec(text)?.[1]
-    const lost = await waitFor('what both had is lost', async () => lostIn(await state()), {timeoutMs: 60_000})
+    const lostNow = async (): Promise<string | undefined> => (await stateOf(first))?.lost || undefined
+    const lost = await waitFor('what both had is lost', lostNow, {timeoutMs: 60_000})
 
     const node = await liveNode({join, load: [saveFile], acceptsLoss: true})
     expect(node.keysLoaded).toBe(60)

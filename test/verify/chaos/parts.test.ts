@@ -7,7 +7,7 @@ import {bucketKeys} from '../../../src/verify/chaos/run/writable-buckets.ts'
 import {conclusionLines, leftOutLines} from '../../../src/verify/chaos/report/conclusion.ts'
 import {differences} from '../../../src/verify/chaos/run/content.ts'
 import {allFaults, FAULTS} from '../../../src/verify/chaos/faults.ts'
-import {planChaos, requireInjectedBugs} from '../../../src/verify/chaos/plan.ts'
+import {planChaos} from '../../../src/verify/chaos/plan.ts'
 import type {ChaosFlags} from '../../../src/verify/chaos/flags.ts'
 import {plainLine, Screen, screenLines} from '../../../src/verify/chaos/report/screen.ts'
 import {exitCodeOf} from '../../../src/verify/chaos/run/session.ts'
@@ -145,10 +145,10 @@ describe('a plan', () => {
   })
 
   test('knows the names of planted bugs, and guesses', () => {
-    expect(() => requireInjectedBugs(['early-joint'], ['early-join'])).toThrow(
+    expect(() => planChaos({...FLAGS, plants: ['early-joint']}, AROUND)).toThrow(
       expect.objectContaining({hint: 'Did you mean early-join?'}),
     )
-    expect(() => requireInjectedBugs(['early-join'], ['early-join'])).not.toThrow()
+    expect(planChaos({...FLAGS, plants: ['early-join']}, AROUND).settings.plants).toEqual(['early-join'])
   })
 })
 

@@ -6,12 +6,12 @@
  * @module-tag release
  */
 import {describe, expect, test} from 'vitest'
-import {INJECTED_BUGS} from '../../../src/core/cluster/injected-bugs.ts'
 import {kill} from '../../../src/verify/sim/faults/outages.ts'
 import {isVoid, runSeed} from '../../../src/verify/sim/seed.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
 import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
 import {KINDS, type Kind} from '../../../src/verify/workload/kinds.ts'
+import {INJECTED_BUGS, type InjectedBug} from '../../../src/base/injected-bugs.ts'
 import type {LogMode} from '../../../src/core/cluster/map/member.ts'
 
 interface Hunt {
@@ -40,6 +40,10 @@ interface Hunt {
   readonly finds?: RegExp
 }
 
+type ByBug<T> = Readonly<Partial<Record<InjectedBug, T>>>
+
+const entriesOf = <T>(byBug: ByBug<T>): [InjectedBug, T][] => Object.entries(byBug) as [InjectedBug, T][]
+
 const SEEDS_MAX = 40
 /** A hunt is bounded by its seeds, and ends the same on a busy machine. */
 const HUNT_MS = 300_000
@@ -56,7 +60,7 @@ const ON_LANES: Hunt = {
 }
 
 /** Total: a plant that is not here does not pass. */
-const HUNTS: Readonly<Record<string, Hunt>> = {
+const HUNTS: ByBug<Hunt> = {
   'ack-before-replica': {},
   'ack-majority': {replicas: 2},
   'dirty-read': {start: 8},
@@ -117,7 +121,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
 }
 
 /** Not found by a hunt that is short enough for here; why, or where it is found. */
-const NOT_HUNTED: Readonly<Record<string, string>> = {
+const NOT_HUNTED: ByBug<string> = {
   'forget-vote':
     'needs a split election and a crash within a few ms: found by test/core/cluster/consensus/raft-sim.test.ts',
   'drop-replica': 'gives no wrong reply: found by kv chaos, in test/e2e/chaos.test.ts',
@@ -134,7 +138,7 @@ const NOT_HUNTED: Readonly<Record<string, string>> = {
 }
 
 /** What a seed finds; the first line is enough. */
-function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: Hunt): string | null {
+function hunt(name: InjectedBug, {start = 1, seconds = 30, finds = /./, ...options}: Hunt): string | null {
   for (let seed = start; seed < start + SEEDS_MAX; seed++) {
     const {violations} = runSeed(seed, {
       seconds,
@@ -155,9 +159,9 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
 }
 
 /** Of those that are about every kind of key: queues alone must show them, too, from these seeds on. */
-const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 31, 'drop-tail': 2}
+const WITH_QUEUES: ByBug<number> = {'ack-before-replica': 1, 'dirty-read': 31, 'drop-tail': 2}
 /** The same for streams alone. */
-const WITH_STREAMS: Readonly<Record<string, Hunt>> = {
+const WITH_STREAMS: ByBug<Hunt> = {
   'ack-before-replica': {start: 2},
   'dirty-read': {faults: ['one-way', 'partition', 'kill'], pace: 10, start: 11},
   'give-twice': {start: 9},
@@ -168,7 +172,7 @@ test('every plant has a hunt', {tags: ['ci']}, () => {
 })
 
 /** Transactions, and one fault: the second packet with their records is lost, and then its sender. */
-function loseSecondPacket(kind: Kind, injectedBugs: readonly string[]): readonly string[] {
+function loseSecondPacket(kind: Kind, injectedBugs: readonly InjectedBug[]): readonly string[] {
   const sim = new Simulation({
     seed: 1,
     nodes: 3,
@@ -207,13 +211,13 @@ test.each(['pair', 'transfer'] as const)(
 )
 
 describe('injected bugs are found', () => {
-  for (const [name, options] of Object.entries(HUNTS)) {
+  for (const [name, options] of entriesOf(HUNTS)) {
     test(name, {timeout: HUNT_MS}, () => {
       expect(hunt(name, options)).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 
-  for (const [name, aim] of Object.entries(WITH_STREAMS)) {
+  for (const [name, aim] of entriesOf(WITH_STREAMS)) {
     test(`${name}, by streams`, {timeout: HUNT_MS}, () => {
       expect(hunt(name, {...BY_STREAMS, ...aim, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
@@ -225,7 +229,7 @@ describe('injected bugs are found', () => {
     )
   })
 
-  for (const [name, start] of Object.entries(WITH_QUEUES)) {
+  for (const [name, start] of entriesOf(WITH_QUEUES)) {
     test(`${name}, by queues`, {timeout: HUNT_MS}, () => {
       expect(hunt(name, {kinds: ['queue'], seconds: 20, start, finds: /queue:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })

@@ -39,6 +39,7 @@ import {stops} from './scenarios/stops.scenario.ts'
 import {unsynced} from './scenarios/unsynced.scenario.ts'
 import {versions} from './scenarios/versions.scenario.ts'
 import type {Scenario} from '../../../src/verify/sim/scenario.ts'
+import type {InjectedBug} from '../../../src/base/injected-bugs.ts'
 
 const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   handoff,
@@ -140,14 +141,14 @@ describe('the scenarios themselves', () => {
     'the invariant alone finds the injected bug promote-on-reset: $name',
     {tags: ['ci']},
     (scenario) => {
-      const options = {clients: 1, injectedBugs: new Set(['promote-on-reset'])}
+      const options = {clients: 1, injectedBugs: new Set(['promote-on-reset'] as const)}
       expect(runScenario({...scenario, options}).violations[0]).toMatch(/R7: .* under leases/)
     },
   )
 
   /** Bugs on purpose that steps bring out at once, where seeds need luck. */
   // Which of them finds it changes with every change of timing; that one does must not.
-  test.each([
+  test.each<[InjectedBug, readonly Scenario[]]>([
     ['keep-seat', restart],
     ['skip-epoch-check', knownBugs],
     ['early-join', handoff.slice(1, 2)],
@@ -168,7 +169,7 @@ describe('the scenarios themselves', () => {
     ['index-misses-undo', search.slice(2, 3)],
     ['receipt-outlives-copy', batches.slice(2, 3)],
     ['handover-evicts', memory.slice(0, 1)],
-  ])('the injected bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {
+  ])('the injected bug %s is found by one of those that should', (plant, scenarios) => {
     const finder = scenarios.find((scenario) => {
       const options = {...scenario.options, injectedBugs: new Set([plant])}
       return runScenario({...scenario, options}).violations.length > 0

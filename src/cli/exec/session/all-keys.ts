@@ -8,7 +8,7 @@
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {KvError} from '../../../errors.ts'
-import type {Argument} from '../../../client/protocol/encoder.ts'
+import type {Argument} from '../../../resp/request-encoder.ts'
 
 const ABOUT_ALL_KEYS: ReadonlySet<string> = new Set(
   'BGSAVE DBSIZE FLUSHALL FLUSHDB KEYS RANDOMKEY SAVE SCAN'.split(' '),

@@ -20,7 +20,7 @@ import {parseMoved} from '../../../client/routing/slot-map.ts'
 import {KvError} from '../../../errors.ts'
 import {retry} from '../../../tools/cluster/retry.ts'
 import {requestOf, type Request} from './request.ts'
-import type {Argument} from '../../../client/protocol/encoder.ts'
+import type {Argument} from '../../../resp/request-encoder.ts'
 
 const RETRY_PAUSE_MS = 100
 /** A home that does not answer HELLO within this time is replaced, if another address answers. */

@@ -2,6 +2,7 @@
  * Raft's types: its state, its messages and the interface of its host. All of it is plain data that survives JSON, so
  * that a scenario can be read, sent, stored and compared directly.
  */
+import type {InjectedBugs} from '../../../base/injected-bugs.ts'
 
 /**
  * The participants, as unique node ids. Voters elect and commit. Learners only receive the log, and count for no
@@ -89,7 +90,7 @@ export interface RaftOptions {
   /** A snapshot is taken when this many entries were applied since the last one. */
   readonly compactAfterEntries: number
   /** Bugs injected on purpose, for the simulator: `forget-vote`. */
-  readonly injectedBugs?: ReadonlySet<string>
+  readonly injectedBugs?: InjectedBugs
 }
 
 /**

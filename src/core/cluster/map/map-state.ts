@@ -20,6 +20,7 @@ import {LEVEL_LAST_DISK, LONG_LEASE, syncModeAt} from './replay-rules.ts'
 import {NO_WEIGHTS} from './weights.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {Member} from './member.ts'
+import type {InjectedBugs} from '../../../base/injected-bugs.ts'
 
 export class MapState {
   clusterId = ''
@@ -53,8 +54,8 @@ export class MapState {
   readonly syncing = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   readonly assignment = new Float64Array(BUCKET_COUNT)
   readonly target = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** The names of the injected bugs (injected-bugs.ts). */
-  injectedBugs: ReadonlySet<string> = new Set()
+  /** The names of the injected bugs (inject-bugs.ts). */
+  injectedBugs: InjectedBugs = new Set()
   /** The buckets that the current entry has changed. */
   protected changed: number[] = []
 

@@ -1,5 +1,6 @@
 /** Sends one request of this node itself through a tunnel, on a stream of its own. It is never sent again. */
 import {MasterStream, type Passenger} from './master-stream.ts'
+import {encodeRequest} from '../../../resp/request-encoder.ts'
 import type {Tunnel} from '../../../tunnel/tunnel.ts'
 
 /** `done` gets the reply, or null if the stream ends without one. Returns a function that cancels the request. */
@@ -17,7 +18,6 @@ export function askOnce(tunnel: Tunnel, words: readonly string[], done: (reply: 
     streamEnded: () => undefined,
   }
   master.carry(passenger, 1)
-  const text = `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`
-  master.stream.send(Buffer.from(text, 'latin1'))
+  master.stream.send(encodeRequest(words, 'latin1'))
   return () => void master.close()
 }

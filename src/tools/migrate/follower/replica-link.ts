@@ -8,10 +8,10 @@ import {open} from 'node:fs/promises'
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {loginOf} from '../../../client/connection/handshake.ts'
 import {openSocket} from '../../../client/connection/socket.ts'
-import {encodeRequest, type Argument} from '../../../client/protocol/encoder.ts'
 import {KvError} from '../../../errors.ts'
 import {OWN_CLIENT_NAME, type SourceLogin} from '../../../protocol/migration.ts'
 import {ofSource, printable} from '../source.ts'
+import {encodeRequest, type Argument} from '../../../resp/request-encoder.ts'
 import type {Socket} from 'node:net'
 
 /**

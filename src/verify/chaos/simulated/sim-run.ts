@@ -10,6 +10,7 @@ import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {CheckerTotals} from '../../checker/history.ts'
 import type {Kind} from '../../workload/kinds.ts'
 import type {SeedResult, SeedTask} from './sim-worker.ts'
+import type {InjectedBug} from '../../../base/injected-bugs.ts'
 
 /** The worker's file is next to this one, both in the sources and in the build. */
 const WORKER = new URL(`./sim-worker${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
@@ -29,7 +30,7 @@ export interface SimPlan {
   readonly durationMs: number
   /** The virtual duration of each seed. */
   readonly seconds: number
-  readonly plants: readonly string[]
+  readonly plants: readonly InjectedBug[]
   readonly fsync?: FsyncMode | undefined
   /** Undefined: all kinds. */
   readonly work?: readonly Kind[] | undefined

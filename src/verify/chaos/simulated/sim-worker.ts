@@ -5,12 +5,13 @@ import {assert} from '../../../base/assert.ts'
 import {ALL_KINDS, type Kind} from '../../workload/kinds.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {CheckerTotals} from '../../checker/history.ts'
+import type {InjectedBug} from '../../../base/injected-bugs.ts'
 
 export interface SeedTask {
   readonly seed: number
   /** Virtual seconds with faults. */
   readonly seconds: number
-  readonly plants: readonly string[]
+  readonly plants: readonly InjectedBug[]
   /** Undefined: the seed decides. */
   readonly fsync?: FsyncMode
   /** Undefined: all kinds. */

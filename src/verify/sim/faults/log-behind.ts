@@ -11,6 +11,7 @@ import {keyBucket} from '../../../base/crc16.ts'
 import {Prng} from '../../../base/prng.ts'
 import {OP_SET} from '../../../record/op.ts'
 import {Simulation} from '../simulation.ts'
+import {encodeRequest} from '../../../resp/request-encoder.ts'
 import type {Engine} from '../../../core/engine.ts'
 import type {SimNode} from '../sim-node.ts'
 
@@ -75,10 +76,7 @@ export function runLogBehind(seed: number): LogBehindResult {
 }
 
 function ask(node: SimNode, words: readonly string[], answered: (reply: string | undefined) => unknown): void {
-  node.request(
-    [Buffer.from(`*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`)],
-    (reply) => answered(reply?.toString()),
-  )
+  node.request([encodeRequest(words)], (reply) => answered(reply?.toString()))
 }
 
 /** A hash tag for each of the buckets. */

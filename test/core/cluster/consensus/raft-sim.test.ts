@@ -33,7 +33,7 @@ describe('a group under random faults', () => {
   })
 
   test(`shows a node that forgets its vote over a restart, within ${SEEDS} runs`, () => {
-    const injectedBugs = new Set(['forget-vote'])
+    const injectedBugs = new Set(['forget-vote'] as const)
     const runAll = (): void => {
       for (let seed = 1; seed <= SEEDS; seed++) new RaftSim(seed, {injectedBugs}).run()
     }

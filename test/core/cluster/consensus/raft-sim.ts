@@ -18,6 +18,7 @@ import type {
   RaftState,
   RaftWrite,
 } from '../../../../src/core/cluster/consensus/types.ts'
+import type {InjectedBugs} from '../../../../src/base/injected-bugs.ts'
 
 const IDS = ['a', 'b', 'c', 'd', 'e'] as const
 const ELECTION_TIMEOUT_MS = 300
@@ -52,7 +53,7 @@ export interface SimStats {
 }
 
 export interface SimOptions {
-  readonly injectedBugs?: ReadonlySet<string>
+  readonly injectedBugs?: InjectedBugs
 }
 
 export class RaftSim {
