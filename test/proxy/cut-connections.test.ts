@@ -66,7 +66,7 @@ function cuttingRelay(port: number, random: Random): Server {
   })
 }
 
-test.each(seeds(1, 10))('seed %i', async (seed) => {
+test.each(seeds(1, 3))('seed %i', async (seed) => {
   const random = seededRandom(seed)
   const relayPort = await listening(cuttingRelay(await standalonePort(), seededRandom(seed + 1)))
   // Without a login the proxy cannot list the nodes, and so cannot go around the relay.

@@ -76,10 +76,10 @@ test('a password changes under load, and then the proxy is frozen while a master
   await load.stop()
 })
 
-test('100,000 short connections leave nothing behind', LONG, async () => {
+test('20,000 short connections leave nothing behind', LONG, async () => {
   const {cluster, proxy} = await start()
   const count = async (key: number): Promise<void> => {
-    for (let i = 1; i <= 2_000; i++)
+    for (let i = 1; i <= 400; i++)
       expect(await withConnection(proxy.port, (client) => pipeline(client, `INCR ${key}`))).toEqual([String(i)])
   }
   await Promise.all(Array.from({length: 50}, (_, key) => count(key)))

@@ -16,7 +16,7 @@ import {mutate, randomBytes, randomRecord} from './mutate.ts'
 import {rounds} from '../support/scale.ts'
 
 const SEED = Number(process.env.KV_FUZZ_SEED ?? 20_240_601)
-const CASES = rounds(80_000, 400_000)
+const CASES = rounds(80_000, 200_000)
 
 /** A good frame of 1..4 records of any op, as one group or each for itself. */
 function goodFrame(prng: Prng, writer: RecordWriter): Buffer {

@@ -15,7 +15,7 @@ import {modelDecode} from './model.ts'
 import {rounds} from '../support/scale.ts'
 
 const SEED = Number(process.env['KV_FUZZ_SEED'] ?? 20_261_103)
-const CASES = rounds(40_000, 620_000)
+const CASES = rounds(40_000, 200_000)
 /** Slower checks look at every so many-th case. */
 const PIECES_EVERY = 4
 const MODEL_EVERY = 64

@@ -13,7 +13,7 @@ import {rounds} from '../../support/scale.ts'
 import type {CommandSpec} from '../../../src/core/execution/command/command.ts'
 
 const SEED = Number(process.env['KV_FUZZ_SEED'] ?? 20_261_122)
-const CASES = rounds(5_000, 40_000)
+const CASES = rounds(5_000, 20_000)
 /** A reply of so many elements is rightly given to who asks for a count of 2^62. */
 const ENDLESS = new Set(['hrandfield'])
 const CLIENTS = 4

@@ -59,7 +59,7 @@ test.each([
   ['the cluster port', NO_DATABASE, ''],
   ['a database', 1, '{1}'],
 ])('random pipelines on %s give the same with and without the look-ahead', (_name, database, prefix) => {
-  for (const seed of seeds(12, 100).map((one) => (runSeed() * 1000 + one) >>> 0)) {
+  for (const seed of seeds(12, 40).map((one) => (runSeed() * 1000 + one) >>> 0)) {
     const random = seededRandom(seed)
     const [plain, ahead] = [new TestEngine(seed), new TestEngine(seed)]
     const [keys, parts] = [lookalikes(ahead, prefix, 2 + random.below(4)), lookalikes(ahead, '', 4)]

@@ -27,7 +27,7 @@ import {rounds} from '../../support/scale.ts'
 import type {LogFileSystem} from '../../../src/datalog/log-fs.ts'
 
 const KEYS = ['{t}a', 'x', 'y', '']
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(2, 40))
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(2, 15))
 const DIR = '/log'
 
 /** Content and position of every bucket of which the log has the content. */

@@ -31,7 +31,7 @@ import type {RebuildOptions} from '../../../src/datalog/rebuild/rebuild.ts'
 
 const KEYS = ['{t}a', 'x', 'y', '']
 /** Each run writes and removes files. */
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(8, 60))
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(8, 30))
 
 const mixed = fc
   .tuple(

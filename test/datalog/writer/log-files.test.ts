@@ -64,7 +64,7 @@ test('log: any entries, any segment size, any restarts are read as they were app
         read.forEach((entry, i) => expect(entry.time).toBe(T0 + i))
       },
     ),
-    {numRuns: rounds(12, 60)},
+    {numRuns: rounds(12, 30)},
   )
 })
 

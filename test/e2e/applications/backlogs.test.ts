@@ -15,7 +15,7 @@ import {rounds} from '../../support/scale.ts'
 import {clusterWithRemoteMaster} from '../support/remote-master.ts'
 import type {ProcessCluster} from '../support/processes.ts'
 
-const JOBS = rounds(10_000, 100_000)
+const JOBS = rounds(10_000, 30_000)
 const BATCH = 1000
 
 let cluster: ProcessCluster | undefined

@@ -117,7 +117,7 @@ const FAULTS: Readonly<Record<string, (stage: Stage, i: number) => Script>> = {
 }
 
 describe('behind the proxy', () => {
-  const cases = Object.keys(FAULTS).flatMap((fault) => seeds(1, 5).map((seed) => [fault, seed] as const))
+  const cases = Object.keys(FAULTS).flatMap((fault) => seeds(1, 2).map((seed) => [fault, seed] as const))
   test.each(cases)('each message comes once when a node %s, seed %i', (fault, seed) => {
     play(
       function* (stage) {

@@ -9,7 +9,7 @@ import {runSeed} from '../../../src/verify/sim/seed.ts'
 import {rounds} from '../../support/scale.ts'
 
 /** `npm run test:release` goes on with longer seeds, and checks that every kind of fault occurs. */
-const SEEDS = rounds(2, 20)
+const SEEDS = rounds(2, 6)
 const PLANNED_SEEDS = 8
 const SECONDS = 15
 

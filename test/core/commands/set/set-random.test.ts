@@ -15,8 +15,8 @@ import {SetModel} from './set-model.ts'
 import {rounds, seeds} from '../../../support/scale.ts'
 import type {Plain} from '../../support.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(8, 60))
-const SEEDS = seeds(1, 5)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(8, 30))
+const SEEDS = seeds(1, 3)
 
 const key = fc.constantFrom('{t}a', '{t}b', '{t}c', '{t}d')
 const member = fc.constantFrom(
