@@ -9,6 +9,8 @@
  * 3. Load a backup into a fresh node, cut its power at once, and restart it.
  * 4. Stop all nodes, so that the last one saves. Replay the data log into a fresh cluster.
  * 5. Restart the last node alone.
+ *
+ * A step that uses a fresh cluster runs beside the next one, because most of its time goes to starting processes.
  */
 import {join} from 'node:path'
 import {formatCount} from '../../../tools/text/units.ts'
@@ -75,57 +77,59 @@ export async function checkAftermath(
     last = await driver.stopAll()
     return `the last one was ${last}`
   })
-  if (!content || stopping.result !== 'ok' || signal.aborted) return [revived, ...ahead, stopping]
+  if (!content || stopping.result !== 'ok' || signal.aborted) return [revived, ...(await Promise.all(ahead)), stopping]
   const expected = content
-  const replayed = await checked('a fresh cluster has the same data after a replay of the data log', async () => {
+  const replayed = checked('a fresh cluster has the same data after a replay of the data log', async () => {
     if (logFolder === null) return null
     return withReplay(logFolder, {...options, tls}, signal, async (addresses) =>
       compare(await read(addresses), expected),
     )
   })
-  const restarted = await checked('the last node has the same data after a restart from its savefile', async () =>
+  const restarted = checked('the last node has the same data after a restart from its savefile', async () =>
     compare(await read([await driver.startLast(last)]), expected),
   )
-  return [revived, ...ahead, stopping, replayed, restarted]
+  return [revived, ...(await Promise.all(ahead)), stopping, await replayed, await restarted]
 }
 
 /**
  * After a change of the fsync mode, and after a load, a node's log starts with none of the data. Checks that neither
- * operation completes before the log has all of it.
+ * operation completes before the log has all of it. Resolves as soon as the checks no longer need the cluster.
  */
 async function checkMemoryAheadOfLog(
   driver: KvDriver,
   options: DriverOptions,
   read: (addresses: readonly Address[]) => Promise<Content>,
   signal: AbortSignal,
-): Promise<Check[]> {
+): Promise<Promise<Check>[]> {
   const {fsync = 'everysec'} = options
   const limits = {timeoutMs: STEP_MS, signal}
-  const changed = await checked('a power cut right after a change of the fsync mode loses nothing', async () => {
+  const changed = checked('a power cut right after a change of the fsync mode loses nothing', async () => {
     if (fsync === 'no') return null
     const before = await read(driver.addresses())
     for (const mode of ['no', fsync] as const) await driver.linked((link) => setFsync({link, mode, ...limits}))
     await driver.restartAll(false)
     return compare(await read(driver.addresses()), before)
   })
-  const restored = await checked(
-    'a backup restores everything, also after a power cut right after the load',
-    async () => {
-      const path = join(options.folder, 'backup')
-      const before = await read(driver.addresses())
-      await driver.linked((link) =>
-        takeBackup({link, path, maxPauseMs: PAUSE_MS, onProgress: () => undefined, ...limits}),
-      )
-      const shape = {...FRESH, nodes: 1, fsync: 'everysec', tls: driver.tls} as const
-      const fresh = new KvDriver({...options, ...shape, folder: join(options.folder, 'restored')})
-      try {
-        await fresh.startFrom(path)
-        return compare(await read(fresh.addresses()), before)
-      } finally {
-        await fresh.end()
-      }
-    },
-  )
+  const path = join(options.folder, 'backup')
+  const backedUp = changed.then(async () => {
+    const before = await read(driver.addresses())
+    await driver.linked((link) =>
+      takeBackup({link, path, maxPauseMs: PAUSE_MS, onProgress: () => undefined, ...limits}),
+    )
+    return before
+  })
+  const restored = checked('a backup restores everything, also after a power cut right after the load', async () => {
+    const before = await backedUp
+    const shape = {...FRESH, nodes: 1, fsync: 'everysec', tls: driver.tls} as const
+    const fresh = new KvDriver({...options, ...shape, folder: join(options.folder, 'restored')})
+    try {
+      await fresh.startFrom(path)
+      return compare(await read(fresh.addresses()), before)
+    } finally {
+      await fresh.end()
+    }
+  })
+  await Promise.allSettled([backedUp])
   return [changed, restored]
 }
 
