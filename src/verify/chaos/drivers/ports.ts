@@ -7,6 +7,8 @@ import {KvError} from '../../../errors.ts'
 
 const FIRST = 23_000
 const LAST = 31_900
+/** The ports of all clusters of this process. The final checks start clusters while nodes of others are down. */
+const assigned = new Set<number>()
 
 export class Ports {
   readonly taken: number[] = []
@@ -23,6 +25,7 @@ export class Ports {
     const earlier = this.#earlier?.[this.taken.length]
     const port = earlier === undefined ? await this.#find(offset) : await requireFree(earlier, offset)
     this.taken.push(port)
+    assigned.add(port)
     return port
   }
 
@@ -30,7 +33,8 @@ export class Ports {
     for (let tries = FIRST; tries < LAST; tries++) {
       this.#next = this.#next >= LAST ? FIRST : this.#next + 1
       const port = this.#next
-      if ((await isPortFree(port)) && (offset === 0 || (await isPortFree(port + offset)))) return port
+      const isFree = (await isPortFree(port)) && (offset === 0 || (await isPortFree(port + offset)))
+      if (isFree && !assigned.has(port)) return port
     }
     throw new KvError('E_PORT_IN_USE', `No port between ${FIRST} and ${LAST} is free.`, 'Stop what listens there.')
   }
