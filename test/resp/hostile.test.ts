@@ -155,4 +155,4 @@ it(`takes ${CASES} hostile inputs, whole, byte by byte and in pieces`, () => {
   }
   const after = process.memoryUsage()
   expect(after.arrayBuffers + after.heapUsed - before.arrayBuffers - before.heapUsed).toBeLessThan(300 * 1024 * 1024)
-}, 300_000)
+})

@@ -8,17 +8,21 @@
  *   scaled    also runs in the release tier, with the large numbers of `rounds` (../scale.ts)
  *
  * KV_TESTS_TIER names the tier of a run. Without it vitest runs every test of the files that it is given.
+ * KV_TESTS_GROUP narrows it to one of the two groups of .ci/release.
  */
 import {globSync, readFileSync} from 'node:fs'
 import {REPO_ROOT} from '../paths.ts'
 
-/** Clusters of real processes wait for real timeouts. */
-const PROCESS_TIMEOUT_MS = 300_000
+const GROUP = process.env['KV_TESTS_GROUP']
+/** The files whose tests only compute, so that their results do not depend on how much CPU time they get. */
+const COMPUTING = /^test\/(base|core|rdb|record|resp|datalog\/rebuild|verify\/(sim|workload))\//
+/** Clusters of real processes wait for real timeouts. A test that only computes may have to wait for all of those. */
+const TIMEOUT_MS = GROUP === 'computing' ? 3_600_000 : 300_000
 
 export const TAGS = [
-  {name: 'ci', description: 'Real processes and other programs: .ci/run.', timeout: PROCESS_TIMEOUT_MS},
-  {name: 'release', description: 'Long runs: npm run test:release.', timeout: PROCESS_TIMEOUT_MS},
-  {name: 'scaled', description: 'Runs again in the release tier, with more rounds.', timeout: PROCESS_TIMEOUT_MS},
+  {name: 'ci', description: 'Real processes and other programs: .ci/run.', timeout: TIMEOUT_MS},
+  {name: 'release', description: 'Long runs: npm run test:release.', timeout: TIMEOUT_MS},
+  {name: 'scaled', description: 'Runs again in the release tier, with more rounds.', timeout: TIMEOUT_MS},
 ]
 
 export const FILTERS = {unit: '!ci && !release', ci: 'ci', release: '(release && !ci) || scaled'} as const
@@ -45,6 +49,7 @@ export function tiersOf(path: string): Tier[] {
 
 /** The files of a tier. The tag filter alone would load every file, only to skip its tests. */
 export function filesOf(tier: Tier | null): string[] {
-  const files = globSync('test/**/*.test.ts', {cwd: REPO_ROOT}).sort()
+  const isInGroup = (path: string): boolean => !GROUP || COMPUTING.test(path) === (GROUP === 'computing')
+  const files = globSync('test/**/*.test.ts', {cwd: REPO_ROOT}).filter(isInGroup).sort()
   return tier === null ? files : files.filter((path) => tiersOf(path).includes(tier))
 }

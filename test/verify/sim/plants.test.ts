@@ -45,8 +45,6 @@ type ByBug<T> = Readonly<Partial<Record<InjectedBug, T>>>
 const entriesOf = <T>(byBug: ByBug<T>): [InjectedBug, T][] => Object.entries(byBug) as [InjectedBug, T][]
 
 const SEEDS_MAX = 40
-/** A hunt is bounded by its seeds, and ends the same on a busy machine. */
-const HUNT_MS = 300_000
 /** The checker of streams has to find it, not the comparison of copies. */
 const BY_STREAMS: Hunt = {kinds: ['stream'], seconds: 10, comparesCopies: false}
 const ON_LANES: Hunt = {
@@ -212,25 +210,25 @@ test.each(['pair', 'transfer'] as const)(
 
 describe('injected bugs are found', () => {
   for (const [name, options] of entriesOf(HUNTS)) {
-    test(name, {timeout: HUNT_MS}, () => {
+    test(name, () => {
       expect(hunt(name, options)).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 
   for (const [name, aim] of entriesOf(WITH_STREAMS)) {
-    test(`${name}, by streams`, {timeout: HUNT_MS}, () => {
+    test(`${name}, by streams`, () => {
       expect(hunt(name, {...BY_STREAMS, ...aim, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 
-  test('ack-before-replica, by scripts', {tags: ['ci'], timeout: HUNT_MS}, () => {
+  test('ack-before-replica, by scripts', {tags: ['ci']}, () => {
     expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, start: 12, finds: /cas:/})).toMatch(
       /^seed \d+: at [\d.]+ ms: /,
     )
   })
 
   for (const [name, start] of entriesOf(WITH_QUEUES)) {
-    test(`${name}, by queues`, {timeout: HUNT_MS}, () => {
+    test(`${name}, by queues`, () => {
       expect(hunt(name, {kinds: ['queue'], seconds: 20, start, finds: /queue:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }

@@ -13,7 +13,7 @@ const SEEDS = rounds(2, 6)
 const PLANNED_SEEDS = 8
 const SECONDS = 15
 
-test('no seed finds a lost, stale or torn answer, and every cluster heals', {timeout: 300_000}, () => {
+test('no seed finds a lost, stale or torn answer, and every cluster heals', () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const result = runSeed(seed, {seconds: SECONDS})
     expect(result.violations, `seed ${seed}`).toEqual([])
@@ -39,28 +39,20 @@ test('a cluster whose every bucket is in play works as well', {tags: ['release']
   expect(runSeed(3, {seconds: 3, nodes: 3, buckets: 16_384}).violations).toEqual([])
 })
 
-test(
-  'a bucket whose copies are all gone is lost, and nobody is told that it is empty',
-  {tags: ['release'], timeout: 120_000},
-  () => {
-    const options = {seconds: 10, faults: ['lose'], fsync: 'no'} as const
-    for (let seed = 1; seed <= 3; seed++) expect(runSeed(seed, options).violations).toEqual([])
-  },
-)
+test('a bucket whose copies are all gone is lost, and nobody is told that it is empty', {tags: ['release']}, () => {
+  const options = {seconds: 10, faults: ['lose'], fsync: 'no'} as const
+  for (let seed = 1; seed <= 3; seed++) expect(runSeed(seed, options).violations).toEqual([])
+})
 
-test(
-  'planned work costs no client an answer: each is told, once, and nothing is unknown',
-  {tags: ['release'], timeout: 300_000},
-  () => {
-    for (let seed = 1; seed <= PLANNED_SEEDS; seed++) {
-      // A cluster of two versions refuses the newer types until its level rises.
-      const planned = {seconds: 10, faults: ['move', 'join', 'leave'], pace: 5, clients: 12, isMixed: false}
-      // A simulated node that has left ends without sending its standalone clients away. standalone.test.ts has their
-      // moves.
-      const {violations, operations, faults} = runSeed(seed, {...planned, isStandalone: false})
-      expect(violations, `seed ${seed}`).toEqual([])
-      expect(Object.keys(faults).length, `seed ${seed}`).toBeGreaterThan(0)
-      expect(operations, `seed ${seed}`).toMatchObject({failed: 0, unknown: 0})
-    }
-  },
-)
+test('planned work costs no client an answer: each is told, once, and nothing is unknown', {tags: ['release']}, () => {
+  for (let seed = 1; seed <= PLANNED_SEEDS; seed++) {
+    // A cluster of two versions refuses the newer types until its level rises.
+    const planned = {seconds: 10, faults: ['move', 'join', 'leave'], pace: 5, clients: 12, isMixed: false}
+    // A simulated node that has left ends without sending its standalone clients away. standalone.test.ts has their
+    // moves.
+    const {violations, operations, faults} = runSeed(seed, {...planned, isStandalone: false})
+    expect(violations, `seed ${seed}`).toEqual([])
+    expect(Object.keys(faults).length, `seed ${seed}`).toBeGreaterThan(0)
+    expect(operations, `seed ${seed}`).toMatchObject({failed: 0, unknown: 0})
+  }
+})

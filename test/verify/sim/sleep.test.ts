@@ -8,7 +8,7 @@ import {runSeed} from '../../../src/verify/sim/seed.ts'
 
 const SEEDS = 6
 
-test('no answer is stale, and every sleeper comes back', {timeout: 120_000}, () => {
+test('no answer is stale, and every sleeper comes back', () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const {violations, faults} = runSeed(seed, {seconds: 15, faults: ['sleep']})
     expect(violations, `seed ${seed}`).toEqual([])

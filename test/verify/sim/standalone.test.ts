@@ -19,7 +19,7 @@ test('two runs of one seed with standalone clients are the same', {tags: ['relea
   expect(runSeed(8, options)).toEqual(runSeed(8, options))
 })
 
-test.each([2, 3])('moves cause standalone clients no error: seed %i', {tags: ['release'], timeout: 120_000}, (seed) => {
+test.each([2, 3])('moves cause standalone clients no error: seed %i', {tags: ['release']}, (seed) => {
   const moves = {...STANDALONE, seconds: 10, faults: ['move', 'join'], pace: 5, clients: 12}
   const {violations, operations, faults} = runSeed(seed, moves)
   expect(violations).toEqual([])

@@ -11,7 +11,7 @@ import {WALL_CLOCKS} from '../../../src/verify/sim/world/wall-clocks.ts'
 const SEEDS = 6
 
 describe.each(WALL_CLOCKS)('%s:', (clocks) => {
-  test('keys that expire are read as they were written, or not at all', {timeout: 120_000}, () => {
+  test('keys that expire are read as they were written, or not at all', () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const shape = {nodes: 3, replicas: 1, kinds: ['cell'], pace: 60, clients: 4} as const
       const sim = new Simulation({seed, seconds: 15, clocks, ...shape})

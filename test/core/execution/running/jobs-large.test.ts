@@ -89,4 +89,4 @@ test('jobs: with a million fields no command and no step of 2,000 does more than
   expect(most).toBeLessThan(5000)
   expect(most).toBeGreaterThan(1000)
   checkKeyspace(engine)
-}, 120_000)
+})

@@ -83,18 +83,14 @@ test('a library whose calls change none of its variables stays on the main threa
   expect([subject.client.send('FCALL', 'f', 0).verdict, subject.run('FCALL', 'f', 0)]).toEqual([DONE, 13])
 })
 
-test(
-  'variables of more than 200 MB are kept, and a call at the limit fails',
-  {tags: ['release'], timeout: 60_000},
-  () => {
-    const fill = (): void => load('local t = {}', "t[#t + 1] = (('x'):rep(2^24) .. #t):upper() return #t")
-    fill()
-    const replies = [call()]
-    while (typeof replies.at(-1) === 'number' && replies.length < 100) replies.push(call())
-    expect(replies.pop()).toEqual(failure(/^ERR not enough memory.*FUNCTION LOAD REPLACE/))
-    expect(replies).toEqual(replies.map((_, i) => i + 1))
-    expect(replies.length).toBeGreaterThan(16)
-    fill()
-    expect(call()).toBe(1)
-  },
-)
+test('variables of more than 200 MB are kept, and a call at the limit fails', {tags: ['release']}, () => {
+  const fill = (): void => load('local t = {}', "t[#t + 1] = (('x'):rep(2^24) .. #t):upper() return #t")
+  fill()
+  const replies = [call()]
+  while (typeof replies.at(-1) === 'number' && replies.length < 100) replies.push(call())
+  expect(replies.pop()).toEqual(failure(/^ERR not enough memory.*FUNCTION LOAD REPLACE/))
+  expect(replies).toEqual(replies.map((_, i) => i + 1))
+  expect(replies.length).toBeGreaterThan(16)
+  fill()
+  expect(call()).toBe(1)
+})

@@ -183,7 +183,7 @@ describe('it is undone', () => {
     ['a huge reply', "local t = {('x'):rep(2^20)} for i = 1, 60 do t = {t, t} end return t"],
     ['keys', "for i = 1, 1e9 do redis.call('setrange', KEYS[1] .. i, 2^24, 'x') end"],
     ['writes of one key', "local v = ('x'):rep(2^24) while true do redis.call('set', KEYS[1], v) end"],
-  ])('when it takes memory without end: %s', {tags: ['release'], timeout: 300_000}, (_name, source) => {
+  ])('when it takes memory without end: %s', {tags: ['release']}, (_name, source) => {
     subject.workBudget = 10_000
     expect(subject.run('EVAL', SLOW + WRITE + source, 1, '{t}k')).toEqual(failure(/^ERR not enough memory/))
     expect([subject.run('DBSIZE'), subject.run('EVAL', `${SLOW} return 1`, 0)]).toEqual([0, 1])
