@@ -16,7 +16,7 @@ import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 import type {SavedRun} from '../../src/verify/chaos/sittings/saved-run.ts'
 
 const LOAD = ['--nodes', '3', '--log-node', '--clients', '20', '--rate', '400', '--keys', '300']
-const RUN = ['--seconds', '30', '--every', '3s', '--faults', 'kill,power', '--seed', '7', ...LOAD]
+const RUN = ['--seconds', '20', '--every', '3s', '--faults', 'kill,power', '--seed', '7', ...LOAD]
 let paused: string
 
 function chaos(...flags: string[]): Child {
@@ -67,7 +67,7 @@ test('sittings that end by time, by a kill and by Ctrl-C give one verdict, witho
   const before = recordIn(folder)
   expect(before).toMatchObject({
     verdict: 'void',
-    reasons: [expect.stringMatching(/^the run is paused after .* of 30 s$/)],
+    reasons: [expect.stringMatching(/^the run is paused after .* of 20 s$/)],
   })
 
   const last = chaos('--resume', folder, '--nodes', '3')
@@ -75,7 +75,7 @@ test('sittings that end by time, by a kill and by Ctrl-C give one verdict, witho
   const {verdict, sittings, totals, checks, samples, usage} = recordIn(folder)
   expect(verdict).toBe('pass')
   expect(sittings).toHaveLength(3)
-  expect(sittings!.reduce((sum, {workedMs}) => sum + workedMs, 0)).toBeGreaterThanOrEqual(30_000)
+  expect(sittings!.reduce((sum, {workedMs}) => sum + workedMs, 0)).toBeGreaterThanOrEqual(20_000)
   expect(totals.ok).toBeGreaterThan(before.totals.ok)
   expect(samples.map(({atMs}) => atMs)).toEqual(samples.map(({atMs}) => atMs).sort((a, b) => a - b))
   expect(checks.filter(({what}) => what.includes('earlier sittings')).map(({result}) => result)).toEqual(

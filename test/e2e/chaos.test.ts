@@ -14,7 +14,7 @@ import {tempDir} from '../support/temp.ts'
 import {sleep, waitFor, within} from '../support/wait.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
-/** For runs that are not about what load does. */
+/** For runs that are not about what load does. `.ci/run` has the run through the proxy. */
 const LIGHT = ['--clients', '20', '--rate', '400', '--keys', '300']
 
 interface Run {
@@ -49,7 +49,7 @@ async function expectPass(run: Run): Promise<void> {
 
 test('a right cluster passes, and all that is looked at is in order', {timeout: 600_000}, async () => {
   const faults = ['kill', 'stop', 'pause', 'partition', 'move', 'log-kill']
-  const run = startChaos('--seconds', '25', '--every', '3s', '--log-node', '--nodes', '4', '--faults', faults.join(','))
+  const run = startChaos('--seconds', '25', '--every', '3s', '--log-node', '--nodes', '3', '--faults', faults.join(','))
   await expectPass(run)
   const record = recordOf(run)
   expect(record).toMatchObject({verdict: 'pass', reasons: [], system: 'kv'})
@@ -60,63 +60,35 @@ test('a right cluster passes, and all that is looked at is in order', {timeout: 
   expect(readFileSync(join(run.folder, 'report.html'), 'utf8')).toContain('</html>')
 })
 
-test('clients that know no cluster pass while the masters of their databases are killed and cut off', async () => {
-  const load = ['--nodes', '3', ...LIGHT]
-  const run = startChaos('--standalone', '--seconds', '10', '--every', '3s', '--faults', 'kill,move,partition', ...load)
-  await expectPass(run)
-  expect(recordOf(run).command).toContain('--standalone')
-  expect(run.child.stdout()).toMatch(/ok +no client gets a MOVED or CROSSSLOT error/)
-})
-
-test('clients of a proxy see no error while nodes are killed and cut off', async () => {
-  const faults = ['--faults', 'kill,bounce,isolate-leader', '--every', '5s']
-  const run = startChaos('--proxy', '--seconds', '20', '--nodes', '3', ...faults, ...LIGHT)
-  await expectPass(run)
-  expect(run.child.stdout()).toMatch(/ok +the tester's faults explain every error/)
-  expect(run.child.stdout()).toMatch(/ok +subscribers get only published messages/)
-})
-
-test('a machine whose wall clock is set forward again and again is no violation: keys expire by it', async () => {
+test('standalone clients pass, although the wall clock jumps and nobody reads the output', async () => {
   // In every process of the run: 200 ms each 2 s.
   const source = 'const now = Date.now; Date.now = () => now() + 200 * Math.floor((now() % 1e7) / 2e3)'
   const env = {NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(source)}`}
-  const run = startChaosIn(env, '--seconds', '20', '--every', '5s', '--nodes', '3', '--faults', 'pause', ...LIGHT)
+  const faults = ['--every', '3s', '--faults', 'pause,move,partition']
+  const run = startChaosIn(env, '--standalone', '--seconds', '15', '--nodes', '3', ...faults, ...LIGHT)
+  run.child.process.stdout!.destroy()
+  run.child.process.stderr!.destroy()
   await expectPass(run)
-  // The machine's own clock may be slewed meanwhile: by 10 ms between two steps was seen.
-  const steps = recordOf(run).events.map(({text}) =>
-    Number(/^the wall clock was set forward by (\d+) ms$/.exec(text)?.[1] ?? 0),
+  const {command, checks, events} = recordOf(run)
+  expect(command).toContain('--standalone')
+  expect(checks).toContainEqual(
+    expect.objectContaining({what: expect.stringMatching(/MOVED or CROSSSLOT/), result: 'ok'}),
   )
+  // The machine's own clock may be slewed meanwhile: by 10 ms between two steps was seen.
+  const steps = events.map(({text}) => Number(/^the wall clock was set forward by (\d+) ms$/.exec(text)?.[1] ?? 0))
   expect(steps.filter((ms) => Math.abs(ms - 200) < 50).length).toBeGreaterThan(5)
 })
 
-describe('a planted bug is found within two minutes:', () => {
-  test.each([
-    ['ack-before-replica', 'partition,one-way,late,kill', []],
-    ['read-without-lease', 'partition,one-way,isolate-leader,pause', []],
-    // It shows for a millisecond of a move, to two clients of one key: there are few keys, so that they meet.
-    ['serve-after-handoff', 'move,join', ['--keys', '200', '--work', 'register,counter']],
-  ])('%s', async (plant, faults, work) => {
-    const hunt = ['--plant', plant, '--faults', faults, ...work]
-    const run = startChaos(
-      '--minutes',
-      '2',
-      '--every',
-      '2s',
-      '--nodes',
-      '4',
-      '--rate',
-      '2k',
-      '--clients',
-      '100',
-      ...hunt,
-    )
-    expect(await run.child.exited, run.child.stdout()).toBe(8)
-    const {verdict, findings, evidence} = recordOf(run)
-    expect(verdict).toBe('violation')
-    expect(findings[0]!.operations.length).toBeGreaterThan(1)
-    expect(evidence).toMatchObject({values: expect.any(Object), lastFaults: expect.any(Array)})
-    expect(run.child.stdout()).toMatch(/^Repeat: .*--seed 7.*--plant /m)
-  })
+/** `npm run chaos:plants` hunts the other bugs. */
+test('a planted bug is found within two minutes, with its evidence', async () => {
+  const hunt = ['--plant', 'ack-before-replica', '--faults', 'partition,one-way,late,kill', '--every', '2s']
+  const run = startChaos('--minutes', '2', '--nodes', '3', '--rate', '1k', '--clients', '100', ...hunt)
+  expect(await run.child.exited, run.child.stdout()).toBe(8)
+  const {verdict, findings, evidence} = recordOf(run)
+  expect(verdict).toBe('violation')
+  expect(findings[0]!.operations.length).toBeGreaterThan(1)
+  expect(evidence).toMatchObject({values: expect.any(Object), lastFaults: expect.any(Array)})
+  expect(run.child.stdout()).toMatch(/^Repeat: .*--seed 7.*--plant /m)
 })
 
 test('a replica that kv drops without a reason is a violation', async () => {
@@ -137,20 +109,17 @@ async function tokenOf({folder}: Run): Promise<string> {
   })
 }
 
-test.each([[[]], [['--standalone']], [['--proxy']]])(
-  'an outage that the tester did not cause is a violation: %j',
-  async (mode) => {
-    const run = startChaos(...mode, '--seconds', '20', '--nodes', '1', '--replicas', '0', '--faults', 'none', ...LIGHT)
-    await waitFor('clients work', () => run.child.stderr().includes('running'), {timeoutMs: 90_000})
-    const {pid} = processesOf(await tokenOf(run)).find(({name}) => name === 'n1')!
-    process.kill(pid, 'SIGSTOP')
-    await sleep(6_000)
-    process.kill(pid, 'SIGCONT')
-    expect(await run.child.exited, run.child.stdout()).toBe(8)
-    expect(run.child.stdout()).toMatch(/WRONG +the tester's faults explain/)
-    expect(recordOf(run).incidents).toContainEqual(expect.objectContaining({isInStall: false}))
-  },
-)
+test.each([[[]], [['--proxy']]])('an outage that the tester did not cause is a violation: %j', async (mode) => {
+  const run = startChaos(...mode, '--seconds', '10', '--nodes', '1', '--replicas', '0', '--faults', 'none', ...LIGHT)
+  await waitFor('clients work', () => run.child.stderr().includes('running'), {timeoutMs: 90_000})
+  const {pid} = processesOf(await tokenOf(run)).find(({name}) => name === 'n1')!
+  process.kill(pid, 'SIGSTOP')
+  await sleep(6_000)
+  process.kill(pid, 'SIGCONT')
+  expect(await run.child.exited, run.child.stdout()).toBe(8)
+  expect(run.child.stdout()).toMatch(/WRONG +the tester's faults explain/)
+  expect(recordOf(run).incidents).toContainEqual(expect.objectContaining({isInStall: false}))
+})
 
 describe('nothing survives it', () => {
   test('when it is interrupted: it heals, reports and ends', async () => {
@@ -192,14 +161,6 @@ describe('nothing survives it', () => {
       reasons: expect.arrayContaining([expect.stringMatching(/interrupted/)]),
     })
     expect(processesOf(token)).toEqual([])
-  })
-
-  test('when nobody reads what it says: it goes on to its end', async () => {
-    const run = startChaos('--seconds', '12', '--every', '2s', '--nodes', '3', '--faults', 'kill', ...LIGHT)
-    run.child.process.stdout!.destroy()
-    run.child.process.stderr!.destroy()
-    expect(await run.child.exited).toBe(0)
-    expect(recordOf(run)).toMatchObject({verdict: 'pass'})
   })
 
   test('when it is killed', async () => {

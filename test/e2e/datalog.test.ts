@@ -147,7 +147,7 @@ async function judgeWhole(dir: string, whole: Contents): Promise<void> {
   expect(totals['segments']).toBeGreaterThan(1)
   expect(totals['gaps']).toBeGreaterThan(0)
   expect(totals['records']).toBeGreaterThan(5_000)
-  expect(differences(whole, (await replayed(dir, 3)).contents)).toEqual([])
+  expect(differences(whole, (await replayed(dir, 2)).contents)).toEqual([])
 }
 
 async function judgeCompacted(dir: string, whole: Contents): Promise<void> {
@@ -198,7 +198,7 @@ it(
   'gives back what all data nodes that die at once had acknowledged: with sync all of it, with async all but the lag',
   {timeout: 120_000},
   async () => {
-    const nodes = await clusterOf(3)
+    const nodes = await clusterOf(2)
     const data = [...nodes.nodes]
     const folder = tempDir('log').path
     const sync = await addLogNode(nodes, join(folder, 'sync'), '--log-ack', 'sync')

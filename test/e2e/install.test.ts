@@ -145,7 +145,7 @@ function testsOf(name: 'packed' | 'git', source: () => Promise<string>): void {
   })
 
   test('runs the tester', async () => {
-    const args = ['chaos', '--seconds', '20', '--seed', '1']
+    const args = ['chaos', '--seconds', '10', '--nodes', '1', '--replicas', '0', '--faults', 'none', '--proxy']
     const options = {cwd: folder, env: {KV_NODE: node}, timeoutMs: 280_000}
     const {exit, stdout, stderr} = await run(join(folder, 'node_modules/.bin/kv'), args, options)
     expect([exit, stdout + stderr]).toEqual([0, expect.stringContaining('PASS')])

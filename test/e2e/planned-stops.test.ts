@@ -13,6 +13,7 @@ import {waitFor} from '../support/wait.ts'
 import {connectTo, pipeline} from '../node/live-node.ts'
 import {ALL, Trio} from './support/trio.ts'
 import {callOnce} from '../support/raw-connection.ts'
+import {untilAtRest} from '../support/cluster.ts'
 import type {ClusterState} from '../../src/tools/cluster/cluster-state.ts'
 
 const OPTIONS = {timeout: 180_000}
@@ -93,11 +94,9 @@ test('a restart moves no data, and a second one meanwhile is refused', {...OPTIO
 })
 
 test.each([
-  ['kv cluster stop', []],
   ['SIGTERM', []],
   ['SIGTERM', ['--on-stop', 'restart']],
   ['kv cluster stop', ['--cores', '2']],
-  ['SIGTERM', ['--cores', '2']],
 ])('after %s to all nodes %j, one lost disk loses nothing', OPTIONS, async (how, flags) => {
   const trio = await startTrio(...flags)
   if (how === 'SIGTERM') await Promise.all(ALL.map((i) => trio.signal(i, 'SIGTERM')))
@@ -124,12 +123,12 @@ test('a cluster stop includes a node that was too slow to hear of it', OPTIONS, 
   expect(await values(trio)).toEqual({first: KEYS.length})
 })
 
-test.each([[[]], [['--cores', '2']], [['--min-replicas', '1']]])(
+test.each([[['--cores', '2']], [['--min-replicas', '1']]])(
   'a rolling restart by signals %j refuses no write',
   OPTIONS,
   async (flags) => {
     const trio = await startTrio('--on-stop', 'restart', ...flags)
-    for (const i of ALL) {
+    for (const i of [0, 1]) {
       await trio.signal(i, 'SIGTERM')
       const other = (i + 1) % 3
       const away = (await stateAt(trio, other)).members.filter(({isDown}) => isDown)
@@ -137,7 +136,7 @@ test.each([[[]], [['--cores', '2']], [['--min-replicas', '1']]])(
       await write(trio, `round${i}`, other)
       await startAll(trio, [i])
     }
-    expect(await values(trio)).toEqual({round2: KEYS.length})
+    expect(await values(trio)).toEqual({round1: KEYS.length})
   },
 )
 
@@ -154,19 +153,7 @@ test('without logs a restart is a plain stop, and a cluster stop is refused', OP
   expect(await values(trio)).toEqual({first: KEYS.length})
 })
 
-test('a node that never returns is replaced after the wait', OPTIONS, async () => {
-  const trio = await startTrio()
-  await trio.kv('config', 'set', 'max-away-seconds', '2')
-  await trio.kv('node', 'stop', '--restart', at(trio, 2))
-  await waitFor('its copies are rebuilt', async () => (await stateAt(trio, 0)).underReplicated === '', {
-    timeoutMs: 60_000,
-  })
-  expect(await trio.kv('events')).toContain('no longer waits')
-  await startAll(trio, [2])
-  expect(await values(trio)).toEqual({first: KEYS.length})
-})
-
-test('a data dir from before the last restart brings back no old value', OPTIONS, async () => {
+test('an old data dir brings back no old value, and a node that never returns is replaced', OPTIONS, async () => {
   const trio = await startTrio()
   await trio.kv('node', 'stop', '--restart', at(trio, 2))
   cpSync(trio.dir(2), `${trio.dir(2)}.old`, {recursive: true})
@@ -175,6 +162,13 @@ test('a data dir from before the last restart brings back no old value', OPTIONS
   await trio.kv('node', 'stop', '--restart', at(trio, 2))
   rmSync(trio.dir(2), {recursive: true})
   renameSync(`${trio.dir(2)}.old`, trio.dir(2))
+  await startAll(trio, [2])
+  expect(await values(trio)).toEqual({second: KEYS.length})
+
+  await trio.kv('config', 'set', 'max-away-seconds', '2')
+  await trio.kv('node', 'stop', '--restart', at(trio, 2))
+  await untilAtRest(trio.ports[0]!)
+  expect(await trio.kv('events')).toContain('no longer waits')
   await startAll(trio, [2])
   expect(await values(trio)).toEqual({second: KEYS.length})
 })

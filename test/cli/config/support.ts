@@ -15,7 +15,7 @@ export interface Outcome {
   readonly stderr: string
 }
 
-type CommandClass = new (argv: string[], config: Config) => object
+export type CommandClass = new (argv: string[], config: Config) => object
 
 let config: Promise<Config> | undefined
 

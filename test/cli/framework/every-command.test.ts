@@ -11,6 +11,7 @@ import {hasEscapes, kv, shell} from '../kv-command.ts'
 import {REPO_ROOT, startKv} from '../../support/kv.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
+import {runHere, type CommandClass} from '../config/support.ts'
 
 interface Manifest {
   readonly commands: Readonly<
@@ -45,12 +46,13 @@ describe.each(NAMES)('kv %s', (name) => {
     expect(hasEscapes(stdout)).toBe(false)
   })
 
-  test('a flag that there is not is named, in words and in JSON, and exits 2', async () => {
-    const plain = await kv([...words, '--nonsense'])
+  test('an unknown flag is named, in words and in JSON, and exits 2', async () => {
+    const {default: command} = (await import(`${REPO_ROOT}commands/${words.join('/')}.ts`)) as {default: CommandClass}
+    const plain = await runHere(command, ['--nonsense'])
     expect([plain.exit, plain.stdout]).toEqual([2, ''])
     expect(plain.stderr).toMatch(/^kv: .*--nonsense/)
     expect(hasEscapes(plain.stderr)).toBe(false)
-    const json = await kv([...words, '--json', '--nonsense'])
+    const json = await runHere(command, ['--json', '--nonsense'])
     expect(json.exit).toBe(2)
     const {error} = JSON.parse(json.stdout) as {error: Record<string, unknown>}
     expect(error).toMatchObject({code: 'E_USAGE', exitCode: 2, message: expect.stringContaining('--nonsense')})
@@ -216,6 +218,7 @@ describe('exit codes', () => {
     [0, ['cluster', 'check', '-n', 'NODE']],
     [1, ['exec', '-n', 'NODE', 'NONSENSE']],
     [2, ['buckets', 'move', '99999', '--to', 'NODE', '-n', 'NODE']],
+    [2, ['node', 'list', '--nonsense']],
     [4, ['node', 'info', 'abcdef0', '-n', 'NODE']],
     [5, ['node', 'list', '-n', 'NOBODY']],
     [127, ['nodes', 'list']],
@@ -239,26 +242,17 @@ describe('exit codes', () => {
     }
   })
 
+  // This test comes last, because it kills a node.
   test('3: a check that finds problems names them, each with a command that there is', async () => {
-    const hurt = await ProcessCluster.start(3)
-    try {
-      await hurt.settled(2)
-      await hurt.nodes[2]!.kill()
-      const found = await waitFor(
-        'the check finds it',
-        async () => {
-          const {exit, stdout} = await kv(['cluster', 'check', '-n', `127.0.0.1:${hurt.ports[0]}`, '--json'])
-          return exit === 3 ? (JSON.parse(stdout) as {ok: boolean; problems: {command: string}[]}) : undefined
-        },
-        {timeoutMs: 30_000},
-      )
-      expect(found.ok).toBe(false)
-      for (const {command} of found.problems) {
-        const [, first, second] = /kv (\S+) (\S+)/.exec(command)!
-        expect(NAMES).toContain(`${first} ${second}`)
-      }
-    } finally {
-      await hurt.stop()
+    await cluster.nodes[2]!.kill()
+    const found = await waitFor('the check finds it', async () => {
+      const {exit, stdout} = await kv(['cluster', 'check', '-n', node, '--json'])
+      return exit === 3 ? (JSON.parse(stdout) as {ok: boolean; problems: {command: string}[]}) : undefined
+    })
+    expect(found.ok).toBe(false)
+    for (const {command} of found.problems) {
+      const [, first, second] = /kv (\S+) (\S+)/.exec(command)!
+      expect(NAMES).toContain(`${first} ${second}`)
     }
   })
 })

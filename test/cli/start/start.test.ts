@@ -192,44 +192,37 @@ describe('three nodes', () => {
     const one = await Server.start(cwd)
     await one.call('SET', '{1}name', 'kept')
     await one.pressCtrlC()
-    const three = await Server.start(cwd, THREE)
-    expect(three.child.stderr()).toContain('database 0 stays on one node')
-    expect(await three.call('APPEND', '{1}name', '!')).toBe(':5\r\n')
+    const two = await Server.start(cwd, ['--nodes', '2'])
+    expect(two.child.stderr()).toContain('database 0 stays on one node')
+    expect(await two.call('APPEND', '{1}name', '!')).toBe(':5\r\n')
     await expectHealthy(cwd)
   })
 
-  test('follow kv cluster restart and kv cluster stop, and start without the folder of one', LONG, async () => {
+  test('keep their data through Ctrl-C, kill -9, a restart, a stop and the loss of a folder', LONG, async () => {
     const cwd = folderWith({})
-    const server = await Server.start(cwd, THREE)
-    await fill(server)
-    const before = server.pids
+    const first = await Server.start(cwd, THREE)
+    await fill(first)
+    await first.call('FLUSHDB')
+    await first.pressCtrlC()
+
+    const second = await Server.start(cwd)
+    await undoLastFlush(cwd)
+    await expectFilled(second)
+    second.child.process.kill('SIGKILL')
+    await second.child.exited
+
+    const third = await Server.start(cwd, THREE)
+    await expectFilled(third)
+    const before = third.pids
+    await expectHealthy(cwd, '--wait')
     const env = {XDG_STATE_HOME: cwd}
     expect(await kv(['cluster', 'restart'], {cwd, env, timeoutMs: 200_000})).toMatchObject({exit: 0})
-    expect([...server.pids].filter(([name, pid]) => before.get(name) === pid).map(([name]) => name)).toEqual(['proxy'])
+    expect([...third.pids].filter(([name, pid]) => before.get(name) === pid).map(([name]) => name)).toEqual(['proxy'])
     expect(await kv(['cluster', 'stop', '--yes'], {cwd})).toMatchObject({exit: 0})
-    await server.expectEnd()
+    await third.expectEnd()
+
     rmSync(`${cwd}/kv-data/node-2`, {recursive: true})
     await expectFilled(await Server.start(cwd, THREE))
-  })
-
-  test('have their data after kill -9 of kv start', LONG, async () => {
-    const cwd = folderWith({})
-    const server = await Server.start(cwd, THREE)
-    await fill(server)
-    server.child.process.kill('SIGKILL')
-    await server.child.exited
-    await expectFilled(await Server.start(cwd, THREE))
-  })
-
-  test('undo a flush from before Ctrl-C', LONG, async () => {
-    const cwd = folderWith({})
-    const server = await Server.start(cwd, THREE)
-    await fill(server)
-    await server.call('FLUSHDB')
-    await server.pressCtrlC()
-    const again = await Server.start(cwd)
-    await undoLastFlush(cwd)
-    await expectFilled(again)
   })
 
   test('are not offered to other machines without a password', async () => {
