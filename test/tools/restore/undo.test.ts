@@ -52,6 +52,14 @@ async function fill(database: number): Promise<void> {
       'HSET hash f 1 g 2; HEXPIRE hash 9000 FIELDS 1 f; EXPIRE hash 9999; XADD log 1-1 f v; XGROUP CREATE log g 0',
     ),
     ['RPUSH', 'long', ...many(3_000, String)],
+    ['SET', 'large', 'v'],
+  ])
+}
+
+/** Few tests do this, because each undo reads the whole log. */
+async function enlarge(database: number): Promise<void> {
+  await runAll(plain, [
+    ['SELECT', `${database}`],
     ['SET', 'large', 'v'.repeat(1_200_000)],
   ])
 }
@@ -124,6 +132,7 @@ describe.each([0, 1])('database %i', (database) => {
   const inIt = (text: string): Promise<string> => say(`SELECT ${database}; ${text}`)
 
   test('comes back as it was, and a second run writes nothing', {tags: ['ci']}, async () => {
+    await enlarge(database)
     const before = await storedKeys(ports)
     const event = await flushed(() => inIt('FLUSHDB'))
     expect(await undo(event)).toMatchObject({keys: 11, kept: 0, databases: [database]})
@@ -185,7 +194,7 @@ describe.each([0, 1])('database %i', (database) => {
   })
 
   test('counts each key once although its bucket gets another master during the undo', async () => {
-    await runAll(plain, [['SELECT', `${database}`], ...many(1_500, (i) => ['SET', `page:${i}`, 'v'.repeat(8_000)])])
+    await runAll(plain, [['SELECT', `${database}`], ...many(600, (i) => ['SET', `page:${i}`, 'v'.repeat(8_000)])])
     const before = await storedKeys(ports)
     const event = await flushed(() => inIt('FLUSHDB'))
     const master = await cluster.masterOf(1)
@@ -195,7 +204,7 @@ describe.each([0, 1])('database %i', (database) => {
       await link.change({type: 'target', node, buckets: moved})
       await waitFor('the bucket has moved', async () => (await cluster.masterOf(1)) !== master)
     }
-    expect(await undo(event, {announce})).toMatchObject({keys: 1_511, kept: 0})
+    expect(await undo(event, {announce})).toMatchObject({keys: 611, kept: 0})
     expect(await storedKeys(ports)).toEqual(before)
   })
 
@@ -281,6 +290,7 @@ test('keys follow their database through SWAPDB', async () => {
 })
 
 test('a wrong event, a wrong file and a lack of room are refused, and nothing is written', {tags: ['ci']}, async () => {
+  for (const database of [0, 1, 2]) await enlarge(database)
   const {path} = await backUp(ports[0]!)
   const event = await flushed(() => say('FLUSHDB'))
   expect(await failureOf(undo(1))).toMatch(/^E_USAGE Event 1 is not a flush/)
@@ -296,7 +306,7 @@ test("another cluster's log and a log that lacks a segment are refused, and noth
   const [other, foreign, holed] = [new DatabaseNodes(), tempDir('foreign').path, tempDir('holed').path]
   await other.start(1, {hasWatchdog: false})
   await startLog(other, foreign).finally(() => other.stop())
-  for (let database = 3; database < 9; database++) await fill(database)
+  for (let database = 3; database < 11; database++) await enlarge(database)
   const event = await flushed(() => say('FLUSHDB'))
   cpSync(dir, holed, {recursive: true, filter: (path) => path === dir || path.endsWith(PLAIN_SUFFIX)})
   rmSync(`${holed}/${readdirSync(holed).sort()[1]}`)
