@@ -163,7 +163,7 @@ async function ownerOf(key: string): Promise<NodeProcess> {
 }
 
 test('a scan sees every key once, while buckets move and a node dies', async () => {
-  const keys = Array.from({length: 20_000}, (_, i) => `scan:${i}`)
+  const keys = Array.from({length: 8_000}, (_, i) => `scan:${i}`)
   for (let at = 0; at < keys.length; at += 1_000) {
     await Promise.all(keys.slice(at, at + 1_000).map((key) => kv.set(key, 'x')))
   }

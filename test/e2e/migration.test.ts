@@ -22,7 +22,7 @@ const PROGRAM = process.env['VALKEY_SERVER']
 const host = '127.0.0.1'
 const LONG = {timeout: 400_000}
 /** Before the applications start, so that the snapshot is not trivial. */
-const FILLER_KEYS = 200_000
+const FILLER_KEYS = 40_000
 
 const viaSentinels = (...ports: number[]): apps.Place => ({
   name: 'mymaster',

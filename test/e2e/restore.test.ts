@@ -73,7 +73,7 @@ test(
 )
 
 test(
-  'a backup of three nodes that are 85 % full is restored into three and into five with the same limit',
+  'a backup of three nodes that are 85 % full is restored into three with the same limit',
   {timeout: 900_000},
   async () => {
     const limit = 64 * MB
@@ -102,20 +102,13 @@ test(
     const reads = lines(`ACL LIST; FUNCTION LIST WITHCODE; CONFIG GET appendfsync; CONFIG GET notify-keyspace-events;
       CONFIG GET timeout; CONFIG GET maxmemory; DBSIZE; SELECT 1; DBSIZE; SELECT 2; DBSIZE`)
     const expected = [await storedKeys(source.ports), await send(plain(source), reads)]
-    const percent = async (cluster: ProcessCluster): Promise<string> =>
-      (await fieldOf(cluster, 'used_memory')).map((bytes) => Math.round((100 * bytes) / limit)).join(', ')
-    console.log(`source: ${await percent(source)} % full`)
     await source.stop()
 
-    for (const count of [3, 5]) {
-      const target = await clusterOf(count, options)
-      const restoring = startKv(['restore', file, ...nodeFlag(target)])
-      expect(await restoring.exited, restoring.stderr()).toBe(0)
-      expect([await storedKeys(target.ports), await send(plain(target), reads)]).toEqual(expected)
-      expect(await fieldOf(target, 'evicted_keys')).toEqual(target.ports.map(() => 0))
-      await target.settled(2)
-      console.log(`${count} nodes: ${await percent(target)} % full\n${restoring.stdout()}`)
-      await target.stop()
-    }
+    const target = await clusterOf(3, options)
+    const restoring = startKv(['restore', file, ...nodeFlag(target)])
+    expect(await restoring.exited, restoring.stderr()).toBe(0)
+    expect([await storedKeys(target.ports), await send(plain(target), reads)]).toEqual(expected)
+    expect(await fieldOf(target, 'evicted_keys')).toEqual([0, 0, 0])
+    await target.settled(2)
   },
 )

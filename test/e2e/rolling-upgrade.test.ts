@@ -1,10 +1,9 @@
 /**
  * A cluster of the latest release is upgraded node by node while stock clients and the tester's work, and in the end
  * the feature level rises. No stock client sees an error, no answer is wrong, and an older node is then refused with a
- * message. In the release tier one node also goes back and forth.
+ * message.
  *
- * @module-tag release
- * @module-tag scaled
+ * @module-tag ci
  */
 import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
@@ -13,7 +12,6 @@ import {afterEach, expect, test} from 'vitest'
 import {run, startChild} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
-import {IS_FULL_SIZE} from '../support/scale.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {send} from '../released/content.ts'
@@ -38,7 +36,7 @@ afterEach(async () => {
   cluster = null
 })
 
-test(`a cluster of ${LATEST} is upgraded under load`, {tags: ['ci'], timeout: 400_000}, () => upgrade())
+test(`a cluster of ${LATEST} is upgraded under load`, {timeout: 400_000}, () => upgrade())
 
 /**
  * Stores every type in the old version. In the end the new one writes snapshots of it in its own format, and restarts
@@ -104,10 +102,6 @@ async function upgrade(): Promise<void> {
   }
   await change(a!, NOW)
   await change(b!, NOW)
-  if (IS_FULL_SIZE) {
-    await change(b!, then)
-    await change(b!, NOW)
-  }
   if (rises) {
     const early = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
     expect(early).toMatchObject({

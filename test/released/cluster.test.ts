@@ -114,6 +114,16 @@ test(`the data and the scripts of a cluster of ${LATEST} work with this version`
   await jsonOf(NOW, onCluster(['cluster', 'check', '--wait']))
   expect(await contentOf(first)).toEqual(wanted)
   expect(missingOf(fields, await reportedFields(NOW, reports))).toEqual([])
+  // Until the level rises, a node can go back.
+  for (const kv of [then, NOW]) {
+    const last = nodes[2]!
+    await jsonOf(NOW, ['node', 'stop', '--restart', `127.0.0.1:${last.port}`])
+    await last.child!.exited
+    last.kv = kv
+    await last.start(ports)
+    await jsonOf(NOW, onCluster(['cluster', 'check', '--wait']))
+    expect(await contentOf(last)).toEqual(wanted)
+  }
   await jsonOf(NOW, onCluster(['cluster', 'upgrade', '--yes']))
   expect(await contentOf(first)).toEqual(wanted)
   expect(missingOf(fields, await reportedFields(then, reports))).toEqual([])

@@ -62,7 +62,7 @@ test('clients of a small database see only a pause, also behind the proxy', {...
 })
 
 test('a database that cannot be spread is refused, and nothing changes', LONG, async () => {
-  const trial = await Trial.start()
+  const trial = await Trial.start({}, 2)
   const refusal = async (...words: string[]): Promise<string> => {
     const {exit, stderr} = await trial.run('database', 'spread', ...words)
     expect(exit).not.toBe(0)

@@ -35,7 +35,7 @@ async function expectContent(trial: Trial, database: number): Promise<void> {
 }
 
 test('a backup restores it whole, by itself, and into an ordinary database', LONG, async () => {
-  const source = await filled({spread: 0}, 3)
+  const source = await filled({spread: 0}, 2)
   const path = join(tempDir('spread').path, 'backup')
   await source.succeed('backup', path)
   const report = JSON.parse((await kv(['keys', path, '--json'])).stdout) as {databases: unknown[]}
@@ -43,7 +43,7 @@ test('a backup restores it whole, by itself, and into an ordinary database', LON
     {db: 0, keys: KEYS + 2},
     {db: 1, keys: 1},
   ])
-  const whole = await Trial.start()
+  const whole = await Trial.start({}, 1)
   await whole.succeed('restore', path)
   await expectContent(whole, 0)
   await whole.succeed('restore', path, '--db', 0, '--into', 2)
@@ -65,7 +65,7 @@ test('an ordinary database is restored and imported into it, and exported from i
   ]
   await source.succeed('backup', backup)
   await source.succeed('export', first)
-  const target = await Trial.start({spread: 0})
+  const target = await Trial.start({spread: 0}, 2)
   await target.succeed('restore', backup, '--db', 0)
   await expectContent(target, 0)
   await target.send('FLUSHALL')
@@ -118,7 +118,7 @@ test('kv migrate start --spread follows a Redis, and the cutover warns of what w
   const onOld = (...lines: Parameters<typeof pipeline>[1][]): Promise<unknown> =>
     withConnection(port, (old) => pipeline(old, ...lines))
   await onOld('SET flushed 1', 'SELECT 1', 'MSET other 1 large x')
-  const trial = await Trial.start()
+  const trial = await Trial.start({}, 2)
   const mover = new Mover(trial.cluster.ports[0]!)
   await mover.follow(urlOf(port), {spread: 0})
   await trial.send(

@@ -10,12 +10,10 @@ import {describe, expect, test} from 'vitest'
 import {explore, readReport} from './spin.ts'
 import type {Exploration} from './spin.ts'
 
-const TEST_MS = 900_000
-
 describe('protocol.pml', () => {
   const bounds = (epochs: number): string[] => [`MAXE=${epochs}`, 'MAXW=1', 'MAXC=1']
 
-  test('no acknowledged or observed write is lost, whatever happens in which order', {timeout: TEST_MS}, async () => {
+  test('no acknowledged or observed write is lost, whatever happens in which order', async () => {
     const result = await explore({model: 'protocol.pml', defines: bounds(3), isLong: true})
     expectNothing(result)
     expect(result.states).toBeGreaterThan(2_000_000)
@@ -29,7 +27,7 @@ describe('protocol.pml', () => {
     ['DIRTYREAD', 'reads see what is not acknowledged', 3],
     ['LOCALREAD', 'reads need no lease', 3],
     ['EARLYJOIN', 'a copy is called in sync before it has everything', 4],
-  ])('the injected bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, epochs) => {
+  ])('the injected bug %s is found: %s', async (bug, _what, epochs) => {
     const defines = [...bounds(epochs), `BUG_${bug}`]
     expectError(await explore({model: 'protocol.pml', defines, isLong: false}))
   })
@@ -48,7 +46,7 @@ describe('handoff.pml', () => {
     ['a third copy is made', copy, 500_000],
     ['a third copy is made, and more happens', copyLonger, 2_000_000],
     ['a second copy is made and becomes master', copyThenMove, 200_000],
-  ])('no write is lost and no read is stale while %s', {timeout: TEST_MS}, async (_what, defines, statesMin) => {
+  ])('no write is lost and no read is stale while %s', async (_what, defines, statesMin) => {
     const result = await explore({model: 'handoff.pml', defines, isLong: true})
     expectNothing(result)
     expect(result.states).toBeGreaterThan(statesMin)
@@ -61,7 +59,7 @@ describe('handoff.pml', () => {
     ['COPY', 'a new copy is in sync', copy],
     ['RETURN', 'a process that died is in sync again', copy],
     ['COPYMOVE', 'a new copy becomes master and writes', copyThenMove],
-  ])('it gets to %s: %s', {timeout: TEST_MS}, async (goal, _what, defines) => {
+  ])('it gets to %s: %s', async (goal, _what, defines) => {
     const result = await explore({model: 'handoff.pml', defines: [...defines, `GOAL_${goal}`], isLong: false})
     expectError(result)
     expect(result.error).toMatch(/^assertion violated +!\(/)
@@ -79,7 +77,7 @@ describe('handoff.pml', () => {
     ['SNAPSHOT', 'a new assignment that came by a snapshot is taken for the old one', copy],
     ['REFENCE', 'a deposed master is made one again by older lines of the log', copy],
     ['FORGET', 'a copy that differs is thrown away while it is in the in-sync set', three],
-  ])('the injected bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, defines) => {
+  ])('the injected bug %s is found: %s', async (bug, _what, defines) => {
     const result = await explore({model: 'handoff.pml', defines: [...defines, `BUG_${bug}`], isLong: false})
     expectError(result)
   })
@@ -94,20 +92,16 @@ describe('disks.pml', () => {
     ['two copies', two, 1_000_000],
     ['two copies and a data log', logged, 1_000_000],
     ['three copies', three, 2_000_000],
-  ])(
-    '%s lose nothing that a client was told, whatever loses its power',
-    {timeout: TEST_MS},
-    async (_what, defines, min) => {
-      const result = await explore({model: 'disks.pml', defines, isLong: true})
-      expectNothing(result)
-      expect(result.states).toBeGreaterThan(min)
-    },
-  )
+  ])('%s lose nothing that a client was told, whatever loses its power', async (_what, defines, min) => {
+    const result = await explore({model: 'disks.pml', defines, isLong: true})
+    expectNothing(result)
+    expect(result.states).toBeGreaterThan(min)
+  })
 
   test.each([
     ['RETURN', 'all copies died, and are in sync again'],
     ['GOON', 'a copy that was away is given what it lacks'],
-  ])('it gets to %s: %s', {timeout: TEST_MS}, async (goal) => {
+  ])('it gets to %s: %s', async (goal) => {
     const result = await explore({model: 'disks.pml', defines: [...two, `GOAL_${goal}`], isLong: false})
     expectError(result)
     expect(result.error).toMatch(/^assertion violated +!\(/)
@@ -123,7 +117,7 @@ describe('disks.pml', () => {
     ['TAIL', 'a copy is given records from a position that its master never had', two],
     ['OUTSIDER', 'a copy that was out of the in-sync set goes on', two],
     ['EARLYJOIN', 'a new copy is in sync before its disk has it', two],
-  ])('the injected bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, defines) => {
+  ])('the injected bug %s is found: %s', async (bug, _what, defines) => {
     expectError(await explore({model: 'disks.pml', defines: [...defines, `BUG_${bug}`], isLong: false}))
   })
 })

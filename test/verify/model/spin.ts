@@ -13,7 +13,7 @@ import {tempDir} from '../../support/temp.ts'
 
 const MODELS = import.meta.dirname
 /** A machine that does ten things at once is no reason to fail. */
-const RUN_MS = 600_000
+const RUN_MS = 3_600_000
 /** Longest path that pan follows; it says so when one is longer, and then the run proves nothing. */
 const DEPTH_MAX = 200_000
 
