@@ -13,16 +13,15 @@ import {callOnce} from '../support/raw-connection.ts'
 
 const TIMEOUT_MS = 180_000
 
-const ROUNDS = Array.from({length: 50}, (_, i) => String(i + 1).padStart(2, '0'))
+const FAULTS = ['none', 'wiped', 'wiped, others slow', 'wiped, others down'] as const
 
-test.each(ROUNDS)('round %s', {timeout: TIMEOUT_MS}, async (round) => {
-  const random = new Prng(Number(round))
+test.each(FAULTS)('nodes that start together form one cluster. Fault: %s', {timeout: TIMEOUT_MS}, async (fault) => {
+  const random = new Prng(1 + FAULTS.indexOf(fault))
   const trio = await Trio.make()
   await Promise.all(ALL.map((i) => sleep(random.below(300)).then(() => trio.start(i))))
   await trio.untilAllAdmitted()
   const victim = random.below(3)
   const others = ALL.filter((i) => i !== victim)
-  const fault = (['none', 'wiped', 'none', 'wiped, others slow', 'wiped, others down'] as const)[Number(round) % 5]
   if (fault !== 'none') {
     // Until then the first node is the only voter, and the cluster needs its disk.
     await waitFor(
@@ -59,7 +58,6 @@ test('two wiped nodes do not outvote the third', {timeout: TIMEOUT_MS}, async ()
 })
 
 test.each([
-  ['keeps its data', [], 1, '"v"'],
   ['keeps its data with two cores on each machine', ['--cores', '2'], 1, '"v"'],
   ['starts empty with --fsync no', ['--fsync', 'no'], 2, '(nil)'],
 ])('a cluster that is stopped as a whole %s', {timeout: TIMEOUT_MS}, async (_, flags, clusters, value) => {

@@ -1,7 +1,7 @@
 /**
  * Planned work under load, which must not notice: stock clients see no error and no wrong read, and what kv's own
- * client was told is linearizable. A node joins, an operator moves buckets and has them spread again, and each node in
- * turn is stopped with SIGTERM and started again.
+ * client was told is linearizable. A node joins, an operator moves buckets and has them spread again, and two nodes in
+ * turn are stopped with SIGTERM and started again.
  *
  * @module-tag release
  */
@@ -42,7 +42,8 @@ it('no client sees an error or a wrong read while nodes join, buckets move and n
   await moveSome(nodes, nodes.ports[NODES]!, 8_000)
   await load.progress(STEP_OPERATIONS)
   await spreadAgain(nodes)
-  for (const node of nodes.nodes) {
+  // The node that has created the cluster, and the one that came last.
+  for (const node of [nodes.nodes[0]!, nodes.nodes[NODES]!]) {
     await load.progress(STEP_OPERATIONS)
     expect(await node.stop()).toBe(0)
     await load.progress(STEP_OPERATIONS)

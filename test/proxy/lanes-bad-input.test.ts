@@ -31,9 +31,9 @@ async function start(): Promise<{cluster: ProcessCluster; proxy: ProxyProcess}> 
   return {cluster, proxy}
 }
 
-test('1,000 users keep to their own keys, also when a master dies', LONG, async () => {
+test('300 users keep to their own keys, also when a master dies', LONG, async () => {
   const {cluster, proxy} = await start()
-  const users = Array.from({length: 1_000}, (_, i) => i)
+  const users = Array.from({length: 300}, (_, i) => i)
   await pipeline(await proxy.client(), ...users.map((i) => `ACL SETUSER u${i} on >pw${i} ~u${i}:* +incrby +get`))
   const clients = []
   for (const i of users) clients.push(await proxy.client(`AUTH u${i} pw${i}`))

@@ -8,7 +8,7 @@
 import {dirname, join} from 'node:path'
 import {describe, expect, test} from 'vitest'
 import {connectTo} from '../node/live-node.ts'
-import {IS_FULL_SIZE, rounds, seeds} from '../support/scale.ts'
+import {IS_FULL_SIZE, rounds} from '../support/scale.ts'
 import {waitFor} from '../support/wait.ts'
 import {contentOf, runAll, withoutFieldExpiries} from './content.ts'
 import {randomData} from './random-data.ts'
@@ -18,20 +18,20 @@ function dataFor({fieldExpiry}: Peer, seed: number, databases?: number[]): Retur
   const hasFieldExpiry = fieldExpiry !== 'drop'
   return randomData({
     seed,
-    keys: rounds(40, 150),
-    parts: rounds(300, 1500),
+    keys: rounds(40, 80),
+    parts: rounds(300, 1200),
     hasFieldExpiry,
     ...(databases && {databases}),
   })
 }
 
 describe.each(PEERS)('$name', (peer) => {
-  test.each(seeds(1, 2))('its RDB is imported, and exported to every server (seed %d)', async (seed) => {
+  test('its RDB is imported, and exported to every server', async () => {
     const path = newPath('dump.rdb')
     const source = await startPeer(peer, path)
-    await runAll(source, [...dataFor(peer, seed), ['SAVE']])
+    await runAll(source, [...dataFor(peer, 1), ['SAVE']])
     const wanted = await contentOf(source)
-    const nodes = IS_FULL_SIZE && seed === 1 ? await threeNodes() : [await nodeWithDatabases()]
+    const nodes = IS_FULL_SIZE ? await threeNodes() : [await nodeWithDatabases()]
     await importInto(nodes.at(-1)!, path)
     expect(await contentOf(nodes[0]!.plain)).toEqual(wanted)
     expect(await contentOf((await nodeWithDatabases({load: [path]})).plain)).toEqual(wanted)

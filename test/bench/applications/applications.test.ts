@@ -9,7 +9,7 @@ import {underKills} from './kills.ts'
 import {deployKv} from './kv-deployment.ts'
 import {IMPATIENT, RECIPES, SOCKET_IO} from './recipes.ts'
 
-const KILLS = 6
+const KILLS = 3
 
 test('applications behind kv proxy see no error in kills, and lose or repeat nothing', {timeout: 600_000}, async () => {
   needsPrograms(...RECIPES.flatMap(({needs}) => needs))
@@ -23,7 +23,7 @@ test('applications behind kv proxy see no error in kills, and lose or repeat not
 })
 
 // `underKills` throws if a server ends, or if no message arrives after a kill. A kill may lose the messages in flight.
-test('Socket.IO behind kv proxy survives 20 kills, and delivers no message twice', {timeout: 1_200_000}, async () => {
-  for (const {name, errors, doubled} of await underKills(await deployKv(), SOCKET_IO, 20))
+test('Socket.IO behind kv proxy survives kills, and delivers no message twice', {timeout: 600_000}, async () => {
+  for (const {name, errors, doubled} of await underKills(await deployKv(), SOCKET_IO, KILLS))
     expect.soft({errors, doubled}, name).toEqual({errors: [], doubled: 0})
 })

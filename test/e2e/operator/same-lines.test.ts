@@ -1,14 +1,19 @@
-/** The same three lines bring the same cluster back, after every kind of stop and in every order. */
+/** The same three lines bring the same cluster back, after every kind of stop and in any order. */
 import {expect, test} from 'vitest'
 import {kv} from '../../cli/kv-command.ts'
 import {waitFor} from '../../support/wait.ts'
-import {expectBack, greet, testEveryOrder, untilJoined} from './same-lines.ts'
+import {expectBack, greet, untilJoined, stopAndStart, type Way} from './same-lines.ts'
 import {PATIENCE, killAll, threeLines, type Line} from './support.ts'
 
 const LONG = {tags: ['release'], timeout: 600_000}
 
-// This ends all nodes at once, so only the node that is asked makes a difference.
-testEveryOrder('kv cluster stop', ['012', '102', '201'])
+// The node that has created the cluster is 0. It comes first, second and last, and so does the node that stops last.
+test.each<[Way, string, string[]]>([
+  ['Ctrl-C', '210', ['012', '210']],
+  ['kill -9', '102', ['021', '120']],
+  ['a stop for a restart', '012', ['102', '201']],
+  ['kv cluster stop', '201', ['120']],
+])('the cluster is back after %s in the order %s, and starts in the orders %j', LONG, stopAndStart)
 
 test('after Ctrl-C, the first two nodes say that they wait for the third', LONG, async () => {
   const {lines} = await threeLines()

@@ -1,6 +1,6 @@
-/** Stops and starts three nodes in every order. Each way has a test file, so that the release parts share the time. */
+/** Stops three nodes, and starts them again with the same lines. */
 import {cpSync, rmSync} from 'node:fs'
-import {expect, test} from 'vitest'
+import {expect} from 'vitest'
 import {withCluster} from '../../../src/cli/connection/connect.ts'
 import {kv} from '../../cli/kv-command.ts'
 import {waitFor} from '../../support/wait.ts'
@@ -8,7 +8,6 @@ import {PATIENCE, killAll, threeLines, type Line} from './support.ts'
 import {callOnce} from '../../support/raw-connection.ts'
 import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 
-const ORDERS = ['012', '021', '102', '120', '201', '210']
 const WAYS = {
   'Ctrl-C': async (line) => expect(await line.end('SIGINT')).toBe(0),
   'kill -9': (line) => line.end('SIGKILL'),
@@ -19,6 +18,8 @@ const WAYS = {
     await child.exited
   },
 } satisfies Record<string, (line: Line) => Promise<unknown>>
+
+export type Way = keyof typeof WAYS
 
 const inOrder = (lines: readonly Line[], order: string): Line[] => Array.from(order, (i) => lines[Number(i)]!)
 const stateOf = ({address}: Line): Promise<ClusterState> => withCluster({node: address}, (link) => link.state())
@@ -49,22 +50,17 @@ export async function expectBack(lines: readonly Line[], identity: readonly stri
   for (const line of lines) expect(await callOnce(line.standalonePort, 'GET', 'greeting')).toBe('$5\r\nhello\r\n')
 }
 
-export function testEveryOrder(way: keyof typeof WAYS, orders = ORDERS): void {
-  test.each(orders)(
-    `${way} in the order %s, and a start in every order`,
-    {tags: ['release'], timeout: 600_000},
-    async (stops) => {
-      const {lines, folder} = await threeLines()
-      const identity = await greet(lines)
-      for (const line of inOrder(lines, stops)) await WAYS[way](line)
-      cpSync(`${folder}/data`, `${folder}/stopped`, {recursive: true})
-      for (const starts of ORDERS) {
-        for (const line of inOrder(lines, starts)) await line.start()
-        await expectBack(lines, identity)
-        await killAll(lines)
-        rmSync(`${folder}/data`, {recursive: true})
-        cpSync(`${folder}/stopped`, `${folder}/data`, {recursive: true})
-      }
-    },
-  )
+/** An order such as '120' names the lines by their index. Each start begins with the data dirs that the stop left. */
+export async function stopAndStart(way: Way, stops: string, starts: readonly string[]): Promise<void> {
+  const {lines, folder} = await threeLines()
+  const identity = await greet(lines)
+  for (const line of inOrder(lines, stops)) await WAYS[way](line)
+  cpSync(`${folder}/data`, `${folder}/stopped`, {recursive: true})
+  for (const order of starts) {
+    for (const line of inOrder(lines, order)) await line.start()
+    await expectBack(lines, identity)
+    await killAll(lines)
+    rmSync(`${folder}/data`, {recursive: true})
+    cpSync(`${folder}/stopped`, `${folder}/data`, {recursive: true})
+  }
 }

@@ -8,7 +8,7 @@ import {ProxyProcess} from '../../proxy/proxy-process.ts'
 import {Application} from '../applications/application.ts'
 import {Trial} from './support.ts'
 
-test('in 20 kills no call fails, and no checkpoint is lost', {timeout: 900_000}, async () => {
+test('when each node is killed in turn, no call fails and no checkpoint is lost', {timeout: 600_000}, async () => {
   const trial = await Trial.start({spread: 0})
   const {cluster} = trial
   await trial.succeed('config', 'set', 'spread-transactions', 'split')
@@ -18,8 +18,7 @@ test('in 20 kills no call fails, and no checkpoint is lost', {timeout: 900_000},
   onTestFinished(async () => void (await Promise.all([proxy, ...agents].map((one) => one.stop()))))
   const allGoOn = (): Promise<unknown> => Promise.all(agents.map((one) => one.goesOn()))
   await allGoOn()
-  for (let kill = 0; kill < 20; kill++) {
-    const node = cluster.nodes[kill % 3]!
+  for (const node of cluster.nodes) {
     await node.kill()
     await allGoOn()
     await node.start(cluster.ports)

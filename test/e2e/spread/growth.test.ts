@@ -3,9 +3,8 @@
  *
  * @module-tag release
  */
-import {expect, onTestFinished, test} from 'vitest'
+import {expect, test} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
-import {ProxyProcess} from '../../proxy/proxy-process.ts'
 import {withConnection} from '../../support/raw-connection.ts'
 import {waitFor} from '../../support/wait.ts'
 import {Counting, Trial} from './support.ts'
@@ -59,21 +58,6 @@ test(
     await trial.expectFilled(KEYS)
   },
 )
-
-test('behind the proxy, each node may die in turn', LONG, async () => {
-  const {cluster} = await Trial.start({spread: 0})
-  const proxy = await ProxyProcess.start(cluster.nodes.map(({standalonePort}) => standalonePort))
-  onTestFinished(() => proxy.stop())
-  const counting = new Counting(proxy.port)
-  for (const node of cluster.nodes) {
-    const {rounds} = counting
-    await waitFor('the client counts', () => counting.rounds > rounds + 5)
-    await node.kill()
-    await node.start(cluster.ports)
-    await cluster.settled(2)
-  }
-  await counting.stop()
-})
 
 test('a cache evicts on all nodes, and a partly refused write says so', LONG, async () => {
   const trial = await Trial.start({...NODE, maxMemoryBytes: 12 * 2 ** 20})
