@@ -174,7 +174,7 @@ it('gives back every key, field and time, whatever happened to the cluster and t
   const dir = join(tempDir('log').path, 'log')
   const log = await addLogNode(nodes, dir, '--segment-size', '4mb')
   await nodes.settled(COPIES)
-  const load = new MixedLoad({ports: data.map(({port}) => port), clients: 8, pauseMs: 1})
+  const load = new MixedLoad({ports: data.map(({port}) => port), clients: 8, pauseMs: 5})
   onTestFinished(() => load.end())
   await disturb(nodes, data, log, load)
   await load.end()

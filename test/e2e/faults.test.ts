@@ -33,7 +33,7 @@ async function start(): Promise<ProcessCluster> {
 }
 
 function checkedLoad(nodes: ProcessCluster): Load {
-  return new Load({ports: () => nodes.ports, clients: 8, keys: 40})
+  return new Load({ports: () => nodes.ports, clients: 8, keys: 40, pauseMs: 5})
 }
 
 /** Both loads end: nothing was lost, and no client read what it must not read. */

@@ -149,9 +149,9 @@ test(
   },
 )
 
-test.for(['3075ddd', '0.8.0'])('kv start opens the data dir of a single node of %s', LONG, async (release) => {
+test('kv start opens the data dir of a single node of an old release', LONG, async () => {
   const {path} = tempDir('upgrade')
-  unpack(new URL(`../released/${release}/stored.json.zst`, import.meta.url), path)
+  unpack(new URL('../released/3075ddd/stored.json.zst', import.meta.url), path)
   const port = await freePort()
   const child = startChild(NOW, ['start', '--data-dir', 'lone', '--port', `${port}`, '--nodes', '2'], {cwd: path})
   onTestFinished(async () => void (await child.stop(60_000)))

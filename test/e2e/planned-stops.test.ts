@@ -29,16 +29,10 @@ async function startTrio(...flags: string[]): Promise<Trio> {
 async function startAll(trio: Trio, nodes = ALL): Promise<void> {
   for (const i of nodes) trio.start(i)
   await trio.untilAllAdmitted()
-  await waitFor(
-    'the cluster is at rest',
-    async () => {
-      const {isBalancing, moves, members, underReplicated, down} = await stateAt(trio, 0)
-      const live = members.filter(({isDown}) => !isDown)
-      const isBack = live.length >= 3 && live.every(({isReturning, masters}) => !isReturning && masters > 0)
-      return isBack && !isBalancing && moves.length === 0 && underReplicated + down === ''
-    },
-    {timeoutMs: 60_000, intervalMs: 100},
-  )
+  await untilAtRest(trio.ports[0]!, ({members, down}) => {
+    const live = members.filter(({isDown}) => !isDown)
+    return down === '' && live.length >= 3 && live.every(({isReturning, masters}) => !isReturning && masters > 0)
+  })
 }
 
 async function stateAt(trio: Trio, i: number): Promise<ClusterState> {

@@ -4,9 +4,11 @@ import {startChild, type Child} from '../support/child.ts'
 import {REPO_ROOT} from '../support/paths.ts'
 import {plainReply, type PlainReply} from '../support/plain-reply.ts'
 import {encodeCommand, rawConnection, type Arg, type RawConnection} from '../support/raw-connection.ts'
-import {waitFor} from '../support/wait.ts'
+import {waitFor, sleep} from '../support/wait.ts'
 
 const REPLY_MS = 30_000
+/** Between two rounds of a client. Without it the load would take all CPU time from the nodes' copying. */
+const PAUSE_MS = 5
 
 export class ProxyProcess {
   readonly child: Child
@@ -177,7 +179,10 @@ export class CountingLoad {
   async #loop(connection: RawConnection, key: string, round: Round): Promise<void> {
     const index = this.#rounds.push(0) - 1
     try {
-      for (let count = 0; !this.#isStopping; this.#rounds[index]!++) count = await round(connection, key, count)
+      for (let count = 0; !this.#isStopping; this.#rounds[index]!++) {
+        count = await round(connection, key, count)
+        await sleep(PAUSE_MS)
+      }
     } catch (error) {
       this.#failure ??= new Error(`${key}: ${String(error)}`)
     }

@@ -24,6 +24,8 @@ export const NODE_OPTIONS: NodeOptions = {
   clientIdleTimeoutS: 0,
 }
 const REST_MS = 60_000
+/** The time between two looks at a cluster's state. Each costs a node some milliseconds. */
+export const LOOK_MS = 200
 
 /** A node, or its port. */
 export type AnyNode = number | {readonly port: number} | {readonly address: {readonly port: number}}
@@ -79,7 +81,7 @@ export async function untilAtRest(
     return state !== null && isAtRest(state) && isWanted(state)
   }
   const look = async (): Promise<boolean> => (await Promise.all([asked].flat().map(isThere))).every(Boolean)
-  await waitFor('the cluster is at rest', look, {timeoutMs, intervalMs: 50})
+  await waitFor('the cluster is at rest', look, {timeoutMs, intervalMs: LOOK_MS})
 }
 
 /** All buckets have their copies, and nothing moves. */

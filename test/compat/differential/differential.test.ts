@@ -21,8 +21,10 @@ const table = SUBJECT === 'kv' ? KNOWN_DIFFERENCES : []
 /** The seed of the random chunks is in the test's name; KV_TEST_SEED takes another. */
 const seed = runSeed()
 
+/** Single bytes are slow, and test only the decoder of requests, which is the same for both protocols. */
+const DELIVERIES: Readonly<Record<Protocol, Delivery[]>> = {2: ['whole', 'bytes', 'chunks'], 3: ['whole', 'chunks']}
 const modes: RunMode[] = ([2, 3] as Protocol[]).flatMap((protocol) =>
-  (['whole', 'bytes', 'chunks'] as Delivery[]).map((delivery) => ({protocol, delivery, seed})),
+  DELIVERIES[protocol].map((delivery) => ({protocol, delivery, seed})),
 )
 
 /** CI takes each protocol once. */

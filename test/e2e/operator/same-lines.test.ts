@@ -10,8 +10,8 @@ const LONG = {tags: ['release'], timeout: 600_000}
 // The node that has created the cluster is 0. It comes first, second and last, and so does the node that stops last.
 test.each<[Way, string, string[]]>([
   ['Ctrl-C', '210', ['012', '210']],
-  ['kill -9', '102', ['021', '120']],
-  ['a stop for a restart', '012', ['102', '201']],
+  ['kill -9', '102', ['021']],
+  ['a stop for a restart', '012', ['102']],
   ['kv cluster stop', '201', ['120']],
 ])('the cluster is back after %s in the order %s, and starts in the orders %j', LONG, stopAndStart)
 

@@ -4,7 +4,7 @@ import {run, startChild, type Child, type Finished} from '../../support/child.ts
 import {REPO_ROOT} from '../../support/paths.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
-import {isAtRest} from '../../support/cluster.ts'
+import {isAtRest, LOOK_MS} from '../../support/cluster.ts'
 import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import type {NodeEvent} from '../../../src/cli/node/run.ts'
 
@@ -50,5 +50,8 @@ export function settled({address}: Machine, count: number): Promise<ClusterState
     const areUp = members.length === count && members.every(({isDown, masters}) => !isDown && masters > 0)
     return areUp && hasLease && isAtRest(state) && state
   }
-  return waitFor(`${count} members at rest`, () => look().catch(() => false as const), PATIENT)
+  return waitFor(`${count} members at rest`, () => look().catch(() => false as const), {
+    ...PATIENT,
+    intervalMs: LOOK_MS,
+  })
 }

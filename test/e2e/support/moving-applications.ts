@@ -10,7 +10,7 @@ import {waitFor} from '../../support/wait.ts'
 export type Client = Redis | Cluster
 /** A server, or its sentinels. */
 export type Place = {host: string; port: number} | {name: string; sentinels: {host: string; port: number}[]}
-const PAUSE_MS = 2
+const PAUSE_MS = 8
 
 /** Work that can be stopped. It reports to its `Application`. */
 type Start<Where> = (where: Where, own: Application<Where>) => {step(id: number): Promise<unknown>; close(): unknown}

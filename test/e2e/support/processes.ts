@@ -9,7 +9,7 @@ import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import type {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
 import {withCluster, type AccessFlags} from '../../../src/cli/connection/connect.ts'
-import {HOST, isAtRest, launchNode, untilServing} from '../../support/cluster.ts'
+import {HOST, isAtRest, launchNode, untilServing, LOOK_MS} from '../../support/cluster.ts'
 import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import type {NodeAddress, NodeOptions} from '../../../src/node/options.ts'
 
@@ -120,7 +120,7 @@ export class ProcessCluster {
       const isOne = states.every(({revision}) => revision === states[0]!.revision)
       return isOne && states.every((state) => isSettledAs(state, this.ports, copies))
     }
-    await waitFor('the cluster is whole and at rest', isSettled, {timeoutMs, intervalMs: 50}).catch(
+    await waitFor('the cluster is whole and at rest', isSettled, {timeoutMs, intervalMs: LOOK_MS}).catch(
       (error: unknown) => {
         throw new Error(`${String(error)}: ${JSON.stringify(said)}`)
       },

@@ -24,7 +24,7 @@ import {
 const LANES = 4
 /** Groups of keys of each lane: a string and a map in buckets of their own, two strings and a map in a third one. */
 const GROUPS = 25
-const PAUSE_MS = 6
+const PAUSE_MS = 20
 /** At the end each key is read once more; for so long it may take until that works. */
 const FINAL_READ_MS = 10_000
 const PYTHON = '/usr/bin/python3'

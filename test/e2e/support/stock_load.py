@@ -23,7 +23,7 @@ logging.disable(logging.CRITICAL)
 
 KEYS = 40
 PIPELINE_KEYS = 12
-PAUSE_S = 0.004
+PAUSE_S = 0.015
 PROGRESS_S = 0.5
 
 owner = sys.argv[1]
