@@ -49,7 +49,8 @@ async function expectPass(run: Run): Promise<void> {
 
 test('a right cluster passes, and all that is looked at is in order', {timeout: 600_000}, async () => {
   const faults = ['kill', 'stop', 'pause', 'partition', 'move', 'log-kill']
-  const run = startChaos('--seconds', '25', '--every', '3s', '--log-node', '--nodes', '3', '--faults', faults.join(','))
+  // A shorter run may leave out final checks.
+  const run = startChaos('--seconds', '61', '--every', '8s', '--log-node', '--nodes', '3', '--faults', faults.join(','))
   await expectPass(run)
   const record = recordOf(run)
   expect(record).toMatchObject({verdict: 'pass', reasons: [], system: 'kv'})

@@ -7,10 +7,11 @@
  * 1. Cut the power of all nodes, and restart them.
  * 2. Do the same right after a change of the fsync mode.
  * 3. Load a backup into a fresh node, cut its power at once, and restart it.
- * 4. Stop all nodes, so that the last one saves. Replay the data log into a fresh cluster.
- * 5. Restart the last node alone.
+ * 4. Stop the data-log node, and replay its log into a fresh node.
+ * 5. Stop the other nodes, so that the last one saves. Restart that one alone.
  *
- * A step that uses a fresh cluster runs beside the next one, because most of its time goes to starting processes.
+ * A step that uses a fresh node runs beside the next one, because most of its time goes to starting processes. A short
+ * run that is late leaves out all but the first step and the replay.
  */
 import {join} from 'node:path'
 import {formatCount} from '../../../tools/text/units.ts'
@@ -28,10 +29,11 @@ import type {WorkKey} from '../../workload/workload.ts'
 import type {DriverOptions} from '../driver.ts'
 import type {Check} from '../run-record.ts'
 import type {KvDriverOptions} from '../drivers/kv/kv-cluster.ts'
+import type {Settings} from '../settings.ts'
 
 /** The options of a temporary cluster for one check. */
 export const FRESH = {
-  nodes: 2,
+  nodes: 1,
   replicas: 0,
   hasLogNode: false,
   hasProxies: false,
@@ -40,6 +42,8 @@ export const FRESH = {
   earlierPorts: undefined,
   event: () => undefined,
 }
+/** A run of up to a minute must end within two. It begins no step that it can do without after this time. */
+const SHORT_RUN = {durationMs: 60_000, lateMs: 90_000}
 const STEP_MS = 60_000
 /** The longest that a backup may pause writes. No client is writing any more. */
 const PAUSE_MS = 1_000
@@ -51,86 +55,74 @@ const COULD_NOT_LOOK: ReadonlySet<string> = new Set([
   ...['EAGAIN', 'EMFILE', 'ENFILE', 'ENOMEM', 'ENOSPC'],
 ])
 
-/** Afterwards at most the cluster's last node is running. Errors: none; a failure is returned as a check. */
+const NO_TIME = 'a short run has no time for it on this machine'
+
+type Read = (addresses: readonly Address[]) => Promise<Content>
+
+/** Afterwards the cluster may be stopped. Errors: none; a failure is returned as a check. */
 export async function checkAftermath(
   driver: KvDriver,
-  options: DriverOptions,
+  options: DriverOptions & Pick<Settings, 'durationMs'>,
   keys: readonly WorkKey[],
   signal: AbortSignal,
 ): Promise<Check[]> {
   const {logFolder, access, tls} = driver
-  const read = (addresses: readonly Address[]): Promise<Content> => readContent(addresses, keys, {...options, access})
-  let content: Content | undefined
-  let last = ''
+  const {fsync = 'everysec', durationMs} = options
+  const read: Read = (addresses) => readContent(addresses, keys, {...options, access})
+  const content = await read(driver.addresses())
+  const compareNow = async (): Promise<string> => compare(await read(driver.addresses()), content)
+  const ifTime: typeof checked = async (what, look) => {
+    const isLate = durationMs <= SHORT_RUN.durationMs && options.now() > SHORT_RUN.lateMs
+    return isLate || signal.aborted ? {what, result: 'skipped', detail: NO_TIME} : checked(what, look)
+  }
+  const limits = {timeoutMs: STEP_MS, signal}
+
   const revived = await checked(
     'after a power cut of all nodes, they recover the same data from their disks',
     async () => {
-      if (options.fsync === 'no') return null
-      const before = await read(driver.addresses())
+      if (fsync === 'no') return null
       await driver.restartAll()
-      return compare(await read(driver.addresses()), before)
+      return compareNow()
     },
   )
-  const ahead = signal.aborted ? [] : await checkMemoryAheadOfLog(driver, options, read, signal)
-  const stopping = await checked('nodes that are stopped one after the other stop gracefully', async () => {
-    content = await read(driver.addresses())
-    last = await driver.stopAll()
-    return `the last one was ${last}`
-  })
-  if (!content || stopping.result !== 'ok' || signal.aborted) return [revived, ...(await Promise.all(ahead)), stopping]
-  const expected = content
-  const replayed = checked('a fresh cluster has the same data after a replay of the data log', async () => {
-    if (logFolder === null) return null
-    return withReplay(logFolder, {...options, tls}, signal, async (addresses) =>
-      compare(await read(addresses), expected),
-    )
-  })
-  const restarted = checked('the last node has the same data after a restart from its savefile', async () =>
-    compare(await read([await driver.startLast(last)]), expected),
-  )
-  return [revived, ...(await Promise.all(ahead)), stopping, await replayed, await restarted]
-}
-
-/**
- * After a change of the fsync mode, and after a load, a node's log starts with none of the data. Checks that neither
- * operation completes before the log has all of it. Resolves as soon as the checks no longer need the cluster.
- */
-async function checkMemoryAheadOfLog(
-  driver: KvDriver,
-  options: DriverOptions,
-  read: (addresses: readonly Address[]) => Promise<Content>,
-  signal: AbortSignal,
-): Promise<Promise<Check>[]> {
-  const {fsync = 'everysec'} = options
-  const limits = {timeoutMs: STEP_MS, signal}
-  const changed = checked('a power cut right after a change of the fsync mode loses nothing', async () => {
+  // After this change, and after a load, a journal starts with none of the data. Neither may end before it has all.
+  const changed = await ifTime('a power cut right after a change of the fsync mode loses nothing', async () => {
     if (fsync === 'no') return null
-    const before = await read(driver.addresses())
     for (const mode of ['no', fsync] as const) await driver.linked((link) => setFsync({link, mode, ...limits}))
     await driver.restartAll(false)
-    return compare(await read(driver.addresses()), before)
+    return compareNow()
   })
-  const path = join(options.folder, 'backup')
-  const backedUp = changed.then(async () => {
-    const before = await read(driver.addresses())
+  const backedUp = Promise.withResolvers<void>()
+  const restored = ifTime('a backup restores everything, also after a power cut right after the load', async () => {
+    const path = join(options.folder, 'backup')
     await driver.linked((link) =>
       takeBackup({link, path, maxPauseMs: PAUSE_MS, onProgress: () => undefined, ...limits}),
     )
-    return before
-  })
-  const restored = checked('a backup restores everything, also after a power cut right after the load', async () => {
-    const before = await backedUp
-    const shape = {...FRESH, nodes: 1, fsync: 'everysec', tls: driver.tls} as const
-    const fresh = new KvDriver({...options, ...shape, folder: join(options.folder, 'restored')})
+    backedUp.resolve()
+    const fresh = new KvDriver({...options, ...FRESH, fsync: 'everysec', tls, folder: join(options.folder, 'restored')})
     try {
       await fresh.startFrom(path)
-      return compare(await read(fresh.addresses()), before)
+      return compare(await read(fresh.addresses()), content)
     } finally {
       await fresh.end()
     }
   })
-  await Promise.allSettled([backedUp])
-  return [changed, restored]
+  await Promise.race([backedUp.promise, restored])
+  if (signal.aborted) return [revived, changed, await restored]
+  const logStopped = driver.stopLog()
+  const replayed = checked('a fresh cluster has the same data after a replay of the data log', async () => {
+    await logStopped
+    if (logFolder === null) return null
+    return withReplay(logFolder, {...options, tls}, signal, async (addresses) =>
+      compare(await read(addresses), content),
+    )
+  })
+  await Promise.allSettled([logStopped])
+  const saved = await ifTime(
+    'nodes stop gracefully one after the other, and the last one has all data after a restart from its savefile',
+    async () => compare(await read([await driver.startLast(await driver.stopAll())]), content),
+  )
+  return [revived, changed, await restored, await replayed, saved]
 }
 
 /**

@@ -98,7 +98,12 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
         backUp: (workload) => backUpUnderLoad(driver, options, workload, signals.signal),
         memory: driver.fullMemory(settings),
         checks: ({stored}) =>
-          checkAftermath(driver, options, [...(sitting?.earlierKeys ?? []), ...stored], signals.signal),
+          checkAftermath(
+            driver,
+            {...options, durationMs: settings.durationMs},
+            [...(sitting?.earlierKeys ?? []), ...stored],
+            signals.signal,
+          ),
       }),
       about: aboutRun(plan),
     })

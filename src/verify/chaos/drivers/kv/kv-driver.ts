@@ -202,14 +202,20 @@ export class KvDriver implements Driver {
     await place.start(() => [])
   }
 
+  /** Stops the data-log node gracefully, if one runs. Errors: as `stopAll`. */
+  async stopLog(): Promise<void> {
+    const {log} = this.#cluster
+    if (log?.state === 'up') requireGraceful(log, await log.stop())
+  }
+
   /**
    * Stops all nodes gracefully, one by one and the log node first. The last one writes its savefile. Resolves to that
    * node's name. Do not call this during a fault. Errors: E_INTERNAL if a node does not stop gracefully.
    */
   async stopAll(): Promise<string> {
-    const log = this.#cluster.log
+    await this.stopLog()
     const data = this.#cluster.dataPlaces.filter(({state}) => state === 'up')
-    for (const place of log?.state === 'up' ? [log, ...data] : data) requireGraceful(place, await place.stop())
+    for (const place of data) requireGraceful(place, await place.stop())
     return data.at(-1)!.name
   }
 

@@ -8,6 +8,7 @@ import {setPriority} from 'node:os'
 import {setFlagsFromString} from 'node:v8'
 
 const THREADS = '/proc/self/task'
+const LOADED_MS = 1_000
 const SERVER_NICE = 5
 const COMPILER_NICE = 12
 /** Linux lets users without privileges change the priority of only one session in this time. */
@@ -18,8 +19,8 @@ export function yieldToTester(): void {
   demoteThreads(SERVER_NICE)
   demoteSession()
   // Most processes of a run live for less than a minute, in which V8's most thorough compiler costs more than it saves.
-  // Keep it for the hottest code.
-  setFlagsFromString('--invocation-count-for-turbofan=100000')
+  // A changed flag makes V8 reject its cached code, so the change waits until the program has loaded.
+  setTimeout(() => setFlagsFromString('--no-turbofan'), LOADED_MS).unref()
 }
 
 /** Lowers the priority of V8's background threads in this process. `others` is a nice value for its other threads. */
