@@ -35,7 +35,7 @@ export class FakeDriver implements Driver {
   async start(): Promise<void> {
     await this.cluster.start(this.#nodes)
     this.cluster.addresses.forEach((address, i) => {
-      this.places.push({name: `n${i + 1}`, address, state: 'up', pid: process.pid})
+      this.places.push({name: `n${i + 1}`, address, state: 'up', pid: null})
     })
     this.calls.push('start')
   }
