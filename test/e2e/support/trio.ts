@@ -12,6 +12,7 @@ import {callOnce} from '../../support/raw-connection.ts'
 import type {Child} from '../../support/child.ts'
 
 export const ALL = [0, 1, 2]
+const LOG_SHOWN_CHARS = 4_000
 
 export class Trio {
   /** Every cluster id that any node has reported. */
@@ -78,7 +79,14 @@ export class Trio {
       return text.includes('"isAdmitted":true') && child.stderr().includes('"serving"')
     }
     const options = {timeoutMs: 60_000, intervalMs: 100}
-    await waitFor('all are members', async () => (await Promise.all(ALL.map(isAdmitted))).every(Boolean), options)
+    await waitFor(
+      'all are members',
+      async () => (await Promise.all(ALL.map(isAdmitted))).every(Boolean),
+      options,
+    ).catch((error: Error) => {
+      const logs = ALL.map((i) => `node ${i}:\n${this.#children.get(i)!.stderr().slice(-LOG_SHOWN_CHARS)}`)
+      throw new Error([error.message, ...logs].join('\n'))
+    })
   }
 
   async kv(...args: string[]): Promise<string> {
