@@ -16,6 +16,7 @@ import {sum} from './processes.ts'
 import {kvProgram, outputOf, type Program} from './programs.ts'
 import {printTable} from './report.ts'
 import {callOnce} from '../support/raw-connection.ts'
+import {STARTED} from '../support/cluster.ts'
 import type {PartOptions} from './options.ts'
 
 const NODES = [0, 1, 2]
@@ -147,7 +148,7 @@ class Trio {
     const seed = this.#children.length === 0 ? [] : ['--join', this.address(i === 0 ? 1 : 0)]
     const mode = outputOf(path, 'node', 'start', '--help').includes('--on-stop') ? ['--on-stop', 'restart'] : []
     const child = (this.#children[i] = startChild(path, ['node', 'start', ...own, ...seed, ...mode]))
-    await waitFor(`node ${i} serves`, () => child.stderr().includes('"serving"'), WAIT)
+    await waitFor(`node ${i} serves`, () => STARTED.test(child.stderr()), WAIT)
   }
 
   /** Returns the ms until the node was master of no bucket. */

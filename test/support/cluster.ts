@@ -23,6 +23,8 @@ export const NODE_OPTIONS: NodeOptions = {
   maxClients: 10_000,
   clientIdleTimeoutS: 0,
 }
+/** Matches the log of a node whose start is over. */
+export const STARTED = /"(serving|listening, but waiting for other nodes)"/
 const REST_MS = 60_000
 /** The time between two looks at a cluster's state. Each costs a node some milliseconds. */
 export const LOOK_MS = 200

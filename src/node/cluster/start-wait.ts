@@ -1,6 +1,5 @@
 /** Tells an operator which nodes this one waits for, and why. */
 import {formatAddress, type Address} from '../../base/address.ts'
-import {WAITS_FOR_CLUSTER} from '../../constants.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {NodeLog} from '../log.ts'
 import type {Seeker} from './cluster-search.ts'
@@ -31,7 +30,7 @@ export class WaitLog {
     this.#reason = reason
     if (isNew) this.#logAtMs = now + this.#quietMs
     if (now < this.#logAtMs) return isNew
-    this.#log.warn({}, `${WAITS_FOR_CLUSTER}: ${reason}`)
+    this.#log.warn({}, `waiting for other nodes: ${reason}`)
     this.#logAtMs = now + REPEAT_MS
     this.#hasLogged = true
     return false

@@ -9,6 +9,7 @@ import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {callOnce} from '../../support/raw-connection.ts'
+import {STARTED} from '../../support/cluster.ts'
 import type {Child} from '../../support/child.ts'
 
 export const ALL = [0, 1, 2]
@@ -76,7 +77,7 @@ export class Trio {
       const text = await callOnce(this.ports[i]!, 'CLUSTER', 'PEERS').catch(() => '')
       const id = /"clusterId":"(\w+)"/.exec(text)?.[1]
       if (id) this.clusterIds.add(id)
-      return text.includes('"isAdmitted":true') && child.stderr().includes('"serving"')
+      return text.includes('"isAdmitted":true') && STARTED.test(child.stderr())
     }
     const options = {timeoutMs: 60_000, intervalMs: 100}
     await waitFor(
