@@ -3,7 +3,7 @@
  * `kv chaos` with real processes for two minutes at most. A row for each; exit code 1 if one was not found. Most are
  * found within 35 s.
  *
- * Real processes do not reveal these, which show only if:
+ * Only the simulator hunts the others (test/verify/sim/plants.test.ts). Some of them show only if:
  *
  *   early-join                a master dies while the end of a snapshot is in transit
  *   copy-ignores-delete       a key is deleted in the few ms in which the snapshot of its bucket is in transit
@@ -36,19 +36,13 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'dirty-read': ['partition,one-way,late,kill'],
   'read-without-lease': ['partition,one-way,isolate-leader,pause'],
   'sleep-unnoticed': ['sleep'],
-  'lease-before-read': ['pause', '--rate', '6k', '--clients', '200'],
   'skip-epoch-check': ['pause,partition,one-way,kill'],
   'forget-epoch': ['pause,partition,one-way,kill'],
   'keep-seat': ['bounce,isolate-leader,one-way', '--every', '1s'],
-  'skip-agreement': ['slow,kill', '--replicas', '2', '--nodes', '5', '--every', '1s'],
   'drop-tail': ['kill,bounce,move'],
   'early-shrink': ['slow,late,pause,kill', '--replicas', '2', '--every', '1s'],
   'drop-replica': ['none', '--nodes', '3', '--seconds', '45', '--rate', '600', '--clients', '30'],
-  'early-join': ['kill,move,join,leave,wipe'],
-  'copy-ignores-delete': ['move,join,leave,kill'],
   'drop-record': ['kill,move'],
-  'split-transaction': ['kill,bounce,one-way'],
-  'relative-ttl': ['late,move,kill'],
   'serve-after-handoff': ['move,join', '--keys', '200', '--work', 'register,counter'],
   'handover-evicts': ['stop,leave', '--nodes', '3', '--seconds', '30'],
   'give-twice': ['kill', '--work', 'queue', '--seconds', '30'],
@@ -65,7 +59,6 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'catch-up-skips': ['restart', '--nodes', '3'],
   'second-cluster': ['stop-all', '--nodes', '3'],
   'log-skip-record': ['log-kill,kill', '--log-node', '--seconds', '30'],
-  'log-ack-before-fsync': ['log-kill,kill', '--log-node', '--seconds', '60'],
 }
 const BASE: Readonly<Record<string, string>> = {
   '--seconds': '120',
