@@ -129,6 +129,8 @@ export class Events {
     if (stamp.time !== undefined) for (const facts of events) map.history.add(timed(facts, stamp.time))
     this.#announceNew(map)
     if (isLive && result.changed) this.#moves.note(map, entry, result.buckets, stamp.by, cluster.now)
+    // A new process has sent no Raft message yet, but it has just asked to join.
+    if (isLive && result.changed && 'member' in entry) this.#heardAt.set(entry.member.incarnation, cluster.now)
     if (result.membersChanged) this.#forgetEnded(map)
     return result
   }

@@ -127,6 +127,16 @@ test('a process that is replaced before it is declared down has died too', () =>
   )
 })
 
+test('the silence of a process that has just joined counts from its join', () => {
+  const leader = new Leader()
+  leader.events.heard(nodeId(0), member(0).incarnation)
+  leader.pass(50_000)
+  leader.propose({type: 'joined', member: member(3)})
+  leader.pass(830)
+  const down = {type: 'down', node: nodeId(3), incarnation: member(3).incarnation} as const
+  expect(leader.gain(() => leader.propose(down))[0]).toMatchObject({kind: 'node-down', durationMs: 830})
+})
+
 test('buckets without a replica wait for their master, are lost with it, and can begin empty', () => {
   const leader = new Leader(7, 90)
   expect(leader.gain(() => leader.propose(DOWN))).toMatchObject([
