@@ -85,7 +85,7 @@ export function requireNodes(
     if (nodes < needed) return `The fault ${kind} needs at least ${needed} nodes, and there are ${nodes}.`
     if (needsReplica && replicas === 0)
       return `The fault ${kind} loses data without a replica: --replicas must be 1 or more.`
-    if (needsLogNode && hasLogNode === false) return `The fault ${kind} needs a data-log node: --log-node.`
+    if (needsLogNode && hasLogNode === false) return `The fault ${kind} needs a data-log node, which --log-node adds.`
   }
   const [first] = faults
   if (first !== undefined && nodes <= replicas)

@@ -202,7 +202,8 @@ function faultsOf(flags: SizedFlags, target: Target): FaultKind[] {
   const known = isForAll(flags) ? allFaults(hasLogNode, namesOf(flags)) : FAULT_KINDS
   const faults = parseFaults(flags.faults, known, 'a kv cluster')
   const problem = requireNodes(faults, nodes, replicas, hasLogNode)
-  if (problem !== null) throw new KvError('E_USAGE', problem, 'Change --nodes, --replicas or --faults.')
+  if (problem !== null)
+    throw new KvError('E_USAGE', problem, 'Change --faults, or the cluster: --nodes, --replicas, --log-node.')
   if (flags.fsync !== 'no') return faults
   if (namesOf(flags).includes('power'))
     throw new KvError('E_USAGE', 'The fault power loses data with --fsync no.', 'Write --fsync everysec or always.')

@@ -203,6 +203,8 @@ describe('the output for a person', () => {
   const status: Status = {
     phase: 'running',
     nowMs: 65_000,
+    phaseBeganMs: 3_000,
+    missingFaults: ['move'],
     workedMs: 62_000,
     durationMs: 3_600_000,
     places: [
@@ -219,6 +221,11 @@ describe('the output for a person', () => {
     backlog: 40,
     memoryMb: 150,
   }
+
+  test('says why a run goes beyond its time, and how long the final checks have taken', () => {
+    expect(plainLine({...status, durationMs: 60_000})).toMatch(/^1:02 of 1:00 running on, to get move without a stall,/)
+    expect(plainLine({...status, phase: 'checking', phaseBeganMs: 50_000})).toMatch(/ checking for 0:15,/)
+  })
 
   test('without a terminal: one line with everything', () => {
     expect(plainLine(status)).toBe(

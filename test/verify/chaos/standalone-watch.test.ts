@@ -30,5 +30,5 @@ test('the gap is that of kills without another fault', () => {
   const faults = [fault('kill'), fault('kill', 'n1', 9_000), fault('partition', 'n1', 9_000)]
   const watch = new StandaloneWatch({faults}, () => nowMs)
   for (nowMs of [990, 1_010, 2_610, 8_990, 14_000]) watch.ended({key: 'a', outcome: 'ok', isRead: false})
-  expect(watch.checks().at(-1)!.detail).toMatch(/^1 kill .* worst 1,600 ms, target 1,500 ms: missed$/)
+  expect(watch.checks().at(-1)!.detail).toMatch(/^1 kill .* worst 1,600 ms; the target on an idle machine is 1,500 ms$/)
 })

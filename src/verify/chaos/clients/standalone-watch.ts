@@ -78,9 +78,9 @@ export class StandaloneWatch {
     })
     if (gaps.length === 0) return {what, result: 'skipped', detail: 'no gap in writes was due to a kill alone'}
     const worst = Math.max(...gaps)
-    const target = `target ${ms(CHAOS_KILL_GAP_TARGET_MS)}${worst > CHAOS_KILL_GAP_TARGET_MS ? ': missed' : ''}`
+    const target = `the target on an idle machine is ${ms(CHAOS_KILL_GAP_TARGET_MS)}`
     const figures = `median gap ${ms(median(gaps))}, worst ${ms(worst)}`
-    const detail = `${counted(gaps.length, 'kill')} without another fault, ${figures}, ${target}`
+    const detail = `${counted(gaps.length, 'kill')} without another fault, ${figures}; ${target}`
     return {what, result: 'ok', detail, ...(worst > CHAOS_KILL_GAP_TARGET_MS && {isSlow: true})}
   }
 

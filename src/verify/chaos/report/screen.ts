@@ -60,11 +60,11 @@ export class Screen {
 
 /** For a log: everything in one line. */
 export function plainLine(status: Status): string {
-  const {phase, totals, last, places, memoryMb} = status
+  const {totals, last, places, memoryMb} = status
   const up = places.filter(({state}) => state === 'up').length
   const now = openFaults(status).map(({kind, places: names}) => `${kind} ${names.join('+')}`)
   return [
-    `${clock(status.workedMs)} of ${clock(status.durationMs)} ${phase}`,
+    `${clock(status.workedMs)} of ${clock(status.durationMs)} ${phaseText(status)}`,
     `${up} of ${places.filter(({state}) => state !== 'off').length} nodes up`,
     `${formatCount(last?.ok ?? 0)} ok/s`,
     `p99 ${last?.p99Ms ?? 0} ms`,
@@ -77,7 +77,7 @@ export function plainLine(status: Status): string {
 
 /** The lines of the screen; none is wider than `columns`. */
 export function screenLines(status: Status, style: ChalkInstance, columns: number): string[] {
-  const {phase, last, totals, backlog, memoryMb} = status
+  const {last, totals, backlog, memoryMb} = status
   const clip = (text: string): string => (text.length > columns ? `${text.slice(0, columns - 1)}…` : text)
   const {findings} = totals
   const verdict = `${findings === 0 ? 'no' : formatCount(findings)} violation${findings === 1 ? '' : 's'}`
@@ -87,7 +87,7 @@ export function screenLines(status: Status, style: ChalkInstance, columns: numbe
     `  ${formatCount(operationCount(totals))} operations checked, ${verdict}${behind}; ${memoryMb} MB`,
   )
   return [
-    style.bold(clip(`kv chaos  ${clock(status.workedMs)} of ${clock(status.durationMs)}  ${phase}`)),
+    style.bold(clip(`kv chaos  ${clock(status.workedMs)} of ${clock(status.durationMs)}  ${phaseText(status)}`)),
     clip(
       `  ${status.places
         .filter(({state}) => state !== 'off')
@@ -107,6 +107,14 @@ export function screenLines(status: Status, style: ChalkInstance, columns: numbe
     ),
     clip(`  so far: ${countsByKind(status.faults) || 'none'}`),
   ]
+}
+
+/** The run's clock shows only the time of the faults, so the other phases have their own. */
+function phaseText({phase, nowMs, phaseBeganMs, workedMs, durationMs, missingFaults}: Status): string {
+  if (phase === 'over') return phase
+  if (phase !== 'running') return `${phase} for ${clock(nowMs - phaseBeganMs)}`
+  const isLate = workedMs > durationMs && missingFaults.length > 0
+  return isLate ? `running on, to get ${missingFaults.join(' and ')} without a stall` : phase
 }
 
 function placeText({name, state}: Place): string {

@@ -45,14 +45,14 @@ export async function healAll({driver, prefix}: Ending, patienceMs: number): Pro
   const isLate = deadlineOf(driver, timeoutMs)
   const stuck = await writeAll(driver, keys, isLate)
   const tookMs = performance.now() - beganMs
-  const target = `target ${seconds(CHAOS_WRITABLE_TARGET_MS)}${tookMs > CHAOS_WRITABLE_TARGET_MS ? ': missed' : ''}`
+  const target = `the target on an idle machine is ${seconds(CHAOS_WRITABLE_TARGET_MS)}`
   const writable: Check = {
     what: 'every bucket can be written after the faults',
     result: stuck.length === 0 ? 'ok' : 'wrong',
     ...(stuck.length === 0 && tookMs > CHAOS_WRITABLE_TARGET_MS && {isSlow: true}),
     detail:
       stuck.length === 0
-        ? `all ${formatCount(BUCKET_COUNT)} after ${seconds(tookMs)}, ${target}`
+        ? `all ${formatCount(BUCKET_COUNT)} after ${seconds(tookMs)}; ${target}`
         : `${formatCount(stuck.length)} buckets accepted no write within ${seconds(timeoutMs)}`,
   }
   const left = await ailmentsLeft(driver, isLate)
@@ -102,14 +102,14 @@ export async function readBack(ending: Ending): Promise<Check[]> {
       }
     }),
   )
-  const all = `${formatCount(ledger.length)} keys through ${addresses.length} nodes`
+  const all = `${formatCount(ledger.length)} keys through ${addresses.length} addresses`
   return [
     readCheck(
       'every key can be read at the end',
       unread.map(({key}) => key),
       `${formatCount(keys.length)} keys`,
     ),
-    readCheck('every ledger key is read through every node', through.flat(), all),
+    readCheck('every ledger key is read through every node or proxy', through.flat(), all),
   ]
 }
 

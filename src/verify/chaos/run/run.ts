@@ -78,6 +78,8 @@ export class ChaosRun {
   readonly #interrupted = Promise.withResolvers<string>()
   #evidence: ViolationEvidence | undefined
   #phase: Phase = 'starting'
+  #phaseBeganMs = 0
+  #nemesis: Nemesis | undefined
   #cutShort = ''
   #workBeganMs = 0
   #workedMs = 0
@@ -89,6 +91,7 @@ export class ChaosRun {
     const {settings, driver, clock, signal, makeJudge, sitting} = options
     const earlierCount = sitting?.earlier?.sittings?.length ?? 0
     this.#o = options
+    this.#phaseBeganMs = clock.now()
     this.#judge = makeJudge({
       onFinding: (finding) => this.#found(finding),
       onFailure: (error) => this.#halt.resolve(`the checker died: ${error.message}`),
@@ -149,6 +152,8 @@ export class ChaosRun {
     return {
       phase: this.#phase,
       nowMs: clock.now(),
+      phaseBeganMs: this.#phaseBeganMs,
+      missingFaults: this.#nemesis?.missing ?? [],
       workedMs: workedMsOf(sitting?.earlier) + workedMs,
       durationMs: settings.durationMs,
       places: driver.places,
@@ -194,6 +199,7 @@ export class ChaosRun {
       untilMs,
       event: events.add,
     })
+    this.#nemesis = nemesis
     nemesis.start()
     const overtime = {clock, durationMs, maxMs: this.#patienceMs, halt: this.#halt.promise, event: events.add}
     const why = await untilOver(nemesis, overtime)
@@ -368,6 +374,7 @@ export class ChaosRun {
 
   #enter(phase: Phase): void {
     this.#phase = phase
+    this.#phaseBeganMs = this.#o.clock.now()
     this.#o.events.add(phase)
   }
 
