@@ -23,6 +23,7 @@ import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {callOnce} from '../support/raw-connection.ts'
+import {Server} from '../cli/start/support.ts'
 
 const LONG = {timeout: 240_000}
 const LEVEL_8 = ['0.8.0/cluster.files.zst', 'crash'] as const
@@ -163,4 +164,11 @@ test('kv start opens the data dir of a single node of an old release', LONG, asy
   expect(await send(port, requestsOf('GET key:299; HLEN large'))).toEqual(['$9\r\nvalue 299\r\n', ':600\r\n'])
   const status = await run(NOW, ['cluster', 'status', '--json', '--node', `127.0.0.1:${port}`])
   expect(JSON.parse(status.stdout)).toMatchObject({level: FEATURE_LEVEL})
+})
+
+test('kv start says that the data dir of the latest release keeps its level', LONG, async () => {
+  const {path} = tempDir('upgrade')
+  unpack(new URL(`../released/${LATEST}/stored.json.zst`, import.meta.url), path)
+  const {child} = await Server.start(path, ['--data-dir', 'lone'])
+  await waitFor('it names the next step', () => child.stderr().includes('`kv cluster upgrade` enables'))
 })

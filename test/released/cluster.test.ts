@@ -127,4 +127,11 @@ test(`the data and the scripts of a cluster of ${LATEST} work with this version`
   await jsonOf(NOW, onCluster(['cluster', 'upgrade', '--yes']))
   expect(await contentOf(first)).toEqual(wanted)
   expect(missingOf(fields, await reportedFields(then, reports))).toEqual([])
+
+  // From now on, only a backup leads back.
+  const [newer, old] = [join(path, 'newer.backup'), await nodeOf(then)]
+  await jsonOf(NOW, onCluster(['backup', newer]))
+  await old.start([])
+  await jsonOf(NOW, ['restore', newer, '--node', `127.0.0.1:${old.port}`])
+  expect(await contentOf(old)).toEqual(wanted)
 })

@@ -13,6 +13,8 @@ import {LocalCluster, type LocalProcess} from './local-cluster.ts'
 import {lockDataDir, nodeCount} from './local-folder.ts'
 import {seatsOf, type Blueprint} from './seats.ts'
 import {blueprintOf, serverOptions, type ServerFlags} from './server-flags.ts'
+import {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import {levelNote} from '../cluster/upgrade.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeExit} from '../../node/options.ts'
 import type {StartSources} from '../config/start-sources.ts'
@@ -76,6 +78,7 @@ export async function runServer(run: ServerRun): Promise<NodeExit> {
   const {address, processes} = cluster
   const url = `redis://${formatAddress(address)}`
   await note({url})
+  await warnOfLevel(processes, blueprint, log)
   if (!flags.temporary)
     held.defer(() => note({pid: undefined, dumps: dumpMarks(run.sources.dumpsOf(blueprint.server))}))
   tell({
@@ -104,6 +107,15 @@ async function prepare({flags, sources, log}: ServerRun, held: AsyncDisposableSt
   const blueprint = blueprintOf(server, await nodeCount(dataDir, flags.nodes, log), flags)
   sources.logNotes(log)
   return blueprint
+}
+
+/** The data dir of an earlier version keeps its feature level, so that its user can still go back. */
+async function warnOfLevel(processes: readonly LocalProcess[], {server}: Blueprint, log: NodeLog): Promise<void> {
+  const nodes = processes.flatMap(({kind, address}) => (kind === 'node' ? address : []))
+  using link = new ClusterLink(nodes, {password: server.password})
+  // The nodes may want a password that a client has set.
+  const text = await link.state().then(levelNote, () => null)
+  if (text !== null) log.warn({}, text)
 }
 
 function knownAddresses(processes: readonly LocalProcess[]): string {
