@@ -17,6 +17,9 @@ import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 /** For runs that are not about what load does. `.ci/run` has the run through the proxy. */
 const LIGHT = ['--clients', '20', '--rate', '400', '--keys', '300']
 
+/** The first of these seeds finds the bug, unless the code has changed its history. */
+const SIM_HUNT = ['--seeds', '40', '--seed', '12', '--plant', 'ack-before-replica']
+
 interface Run {
   readonly child: Child
   readonly folder: string
@@ -189,7 +192,7 @@ describe('bad input is refused before anything is started:', {tags: ['ci']}, () 
 test('simulated clusters: seeds pass, and a planted bug comes with the command that brings it back', async () => {
   const good = startChaos('--driver', 'sim', '--seeds', '6', '--seed-seconds', '3')
   expect(await good.child.exited, good.child.stdout()).toBe(0)
-  const bad = startChaos('--driver', 'sim', '--seeds', '40', '--plant', 'ack-before-replica')
+  const bad = startChaos('--driver', 'sim', ...SIM_HUNT)
   expect(await bad.child.exited).toBe(8)
   const again = /^Repeat: \S+ chaos (.*)$/m.exec(bad.child.stdout())![1]!.split(' ')
   expect(again).toContain('--seeds')
@@ -206,7 +209,7 @@ describe('a report that cannot be written does not take the verdict with it:', (
   }
 
   test('simulated clusters', async () => {
-    const {child, folder} = startWithoutReport('--driver', 'sim', '--seeds', '40', '--plant', 'ack-before-replica')
+    const {child, folder} = startWithoutReport('--driver', 'sim', ...SIM_HUNT)
     expect(await child.exited).toBe(8)
     expect(child.stdout()).toMatch(/^VIOLATION/m)
     expect(child.stdout()).toContain(`No report: the folder ${folder} cannot be written`)

@@ -78,7 +78,6 @@ export async function runServer(run: ServerRun): Promise<NodeExit> {
   const {address, processes} = cluster
   const url = `redis://${formatAddress(address)}`
   await note({url})
-  await warnOfLevel(processes, blueprint, log)
   if (!flags.temporary)
     held.defer(() => note({pid: undefined, dumps: dumpMarks(run.sources.dumpsOf(blueprint.server))}))
   tell({
@@ -89,6 +88,7 @@ export async function runServer(run: ServerRun): Promise<NodeExit> {
     dataDir: resolve(dataDir),
     processes: processes.map(lineOf),
   })
+  if (!flags.temporary) await warnOfLevel(processes, blueprint, log)
   return await cluster.stopped
 }
 

@@ -54,7 +54,6 @@ export class MapState {
   readonly syncing = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   readonly assignment = new Float64Array(BUCKET_COUNT)
   readonly target = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** The names of the injected bugs (inject-bugs.ts). */
   injectedBugs: InjectedBugs = new Set()
   /** The buckets that the current entry has changed. */
   protected changed: number[] = []
