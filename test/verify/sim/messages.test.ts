@@ -259,6 +259,22 @@ describe('on a node', () => {
     },
   )
 
+  test('a subscriber stays if a node joins while another is cut off with messages that nobody else has', () => {
+    play(function* (stage) {
+      const [away, other] = NODES.filter((i) => i !== stage.leader) as [number, number]
+      const subscriber = connect(stage, other, 'SUBSCRIBE news')
+      yield stage.wait(100)
+      for (const i of [other, stage.leader]) cutBetween(stage, away, i)
+      connect(stage, away, 'PUBLISH news a')
+      yield stage.wait(AWAY_MS)
+      stage.begin(NODES.length)
+      yield stage.wait(6_000)
+      yield* heal(stage)
+      yield stage.wait(SERVED_MS)
+      expect([subscriber.isDestroyed, textsOf(subscriber)]).toEqual([false, ['a']])
+    })
+  })
+
   test('a subscriber is disconnected if the two nodes that had a message have died', () => {
     play(function* (stage) {
       const subscriber = connect(stage, 0, 'SUBSCRIBE news')

@@ -8,6 +8,7 @@
 import {MESSAGE_FETCH} from '../../cluster/peer/message.ts'
 import {HISTORY_MS, type History} from './history.ts'
 import {encodeFetch, type Holding} from './holdings.ts'
+import {originsIn} from './roster.ts'
 import type {RelayContext} from '../../cluster/engine-port.ts'
 import type {Link} from '../../cluster/peer/link.ts'
 
@@ -90,7 +91,18 @@ export class CatchUp {
     const {stalls} = this.#c
     if (lag.progressAt > stalls.ago(GIVE_UP_MS, now)) return false
     const isHeard = [...this.#reports.values()].some(({at}) => now - at < GIVE_UP_MS)
-    return (isHeard && this.#holders(origin, lag).length === 0) || lag.progressAt < stalls.ago(HISTORY_MS, now)
+    const isLost = isHeard && this.#holders(origin, lag).length === 0 && !this.#isOnlyOnOrigin(origin, lag)
+    return isLost || lag.progressAt < stalls.ago(HISTORY_MS, now)
+  }
+
+  /**
+   * True if this node has heard of the messages only from peers that started after them. Their origin may be cut off
+   * from this node, and bring them when it is back.
+   */
+  #isOnlyOnOrigin(origin: number, {delivered}: Lag): boolean {
+    const holdings = [...this.#reports.values()].flatMap(({holdings}) => holdings.get(origin) ?? [])
+    const ahead = holdings.filter(({lacking}) => lacking > delivered)
+    return ahead.length > 0 && ahead.every(({cameLater}) => cameLater) && originsIn(this.#c.map()).has(origin)
   }
 
   /** The peers that have the origin's next message, beginning with the one that has reported last. */

@@ -47,6 +47,8 @@ interface Origin {
   last: number
   /** The highest message number of this origin that the history lacks. */
   lacking: number
+  /** True while it lacks only messages from before this node's start. */
+  cameLater: boolean
   /** When the messages `last` and `lacking` arrived, and when the origin's last packet did. */
   lastAt: number
   lackingAt: number
@@ -108,8 +110,8 @@ export class History {
   }
 
   /** Goes on after the origin's message `last`, which was published at `at`, without having the messages up to it. */
-  skip(origin: number, last: number, at: number): void {
-    this.#origins.set(origin, {last, lacking: last, lastAt: at, lackingAt: at, heardAt: at})
+  skip(origin: number, last: number, at: number, cameLater = false): void {
+    this.#origins.set(origin, {last, lacking: last, cameLater, lastAt: at, lackingAt: at, heardAt: at})
     this.version++
   }
 
@@ -118,8 +120,8 @@ export class History {
   }
 
   holdingOf(origin: number, now: number): Holding {
-    const {lacking, last, lastAt} = this.#origins.get(origin)!
-    return {origin, lacking, last, ageMs: now - lastAt}
+    const {lacking, last, lastAt, cameLater} = this.#origins.get(origin)!
+    return {origin, lacking, last, ageMs: now - lastAt, cameLater}
   }
 
   /** What the history has of each origin that has published. `members` has the origins in the cluster map. */
@@ -199,6 +201,7 @@ export class History {
     if (last > origin.lacking) {
       origin.lacking = last
       origin.lackingAt = packet.at
+      origin.cameLater = false
     }
     this.#bytes -= sizeOf(packet)
     this.#oldest = packet.next

@@ -1,7 +1,7 @@
 /**
  * The packets with which nodes compare their histories of messages, and fill in what one lacks. Little-endian:
  *
- *   HOLDINGS   flags u8, then lines of: origin u32, lacking f64, last f64, ageMs u32
+ *   HOLDINGS   flags u8, then lines of: origin u32, lacking f64, last f64, ageMs u32, cameLater u8
  *   FETCH      origin u32, after f64. The answer is RELAYED, if the receiver has the next message, and HOLDINGS
  *   RELAYED    origin u32, the version of the sender's catalog f64, then the body of a NUMBERED packet of that origin
  *              (relay.ts). From feature level 10 on, an origin sends its own messages in this form too
@@ -16,7 +16,7 @@ export const ASKS = 2
 const ORIGIN_BYTES = 4
 export const RELAYED_BYTES = 12
 export const NUMBER_BYTES = 8
-const LINE_BYTES = 24
+const LINE_BYTES = 25
 const FETCH_BYTES = 12
 const AGE_MS_MAX = 0xffff_ffff
 
@@ -27,16 +27,19 @@ export interface Holding {
   readonly last: number
   /** The time since message `last` arrived. */
   readonly ageMs: number
+  /** True if the node lacks the earlier messages because it started after them. Otherwise it has lost them. */
+  readonly cameLater: boolean
 }
 
 export function encodeHoldings(flags: number, holdings: readonly Holding[]): Buffer {
   const body = Buffer.allocUnsafe(1 + holdings.length * LINE_BYTES)
   let at = body.writeUInt8(flags)
-  for (const {origin, lacking, last, ageMs} of holdings) {
+  for (const {origin, lacking, last, ageMs, cameLater} of holdings) {
     at = body.writeUInt32LE(origin, at)
     at = body.writeDoubleLE(lacking, at)
     at = body.writeDoubleLE(last, at)
     at = body.writeUInt32LE(Math.min(Math.max(0, Math.floor(ageMs)), AGE_MS_MAX), at)
+    at = body.writeUInt8(Number(cameLater), at)
   }
   return body
 }
@@ -46,8 +49,9 @@ export function decodeHoldings(body: Buffer): {readonly flags: number; readonly 
   const holdings: Holding[] = []
   for (let at = 1; at + LINE_BYTES <= body.length; at += LINE_BYTES) {
     const [lacking, last] = [body.readDoubleLE(at + 4), body.readDoubleLE(at + 12)]
-    if (Number.isSafeInteger(last) && lacking <= last)
-      holdings.push({origin: body.readUInt32LE(at), lacking, last, ageMs: body.readUInt32LE(at + 20)})
+    if (!Number.isSafeInteger(last) || !(lacking <= last)) continue
+    const [origin, ageMs, cameLater] = [body.readUInt32LE(at), body.readUInt32LE(at + 20), body[at + 24] === 1]
+    holdings.push({origin, lacking, last, ageMs, cameLater})
   }
   return {flags: body[0] ?? 0, holdings}
 }

@@ -16,10 +16,9 @@ import {CatchUp} from './catch-up.ts'
 import {Confirmations} from './confirmations.ts'
 import {REPORTED_MS, type History} from './history.ts'
 import {ASKS, WHOLE, decodeFetch, decodeHoldings, encodeHoldings, encodeRelayed} from './holdings.ts'
-import {hasSubscribers} from './roster.ts'
+import {hasSubscribers, originsIn} from './roster.ts'
 import {Witnesses} from './witnesses.ts'
 import type {RelayContext} from '../../cluster/engine-port.ts'
-import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 
 /** A peer gets a report at the first interval while the history changes or an answer is due, else at the second. */
 const OFTEN_MS = 100
@@ -80,7 +79,7 @@ export class Repair {
     const isNew = now - (this.#admittedAt ?? now) < NEW_MS && !hasSubscribers
     const isPast = known === undefined ? isStarting || isNew || ageMs > REPORTED_MS : isStarting && !hasSubscribers
     if (!isPast) return this.#catchUp.expect(origin, last)
-    history.skip(origin, last, now - ageMs)
+    history.skip(origin, last, now - ageMs, true)
     if (isStarting) this.#relay.gap('this node had not joined its cluster yet')
   }
 
@@ -163,9 +162,4 @@ export class Repair {
     this.#told.set(link, {at: now, version: history.version})
     link.sendLoose(MESSAGE_HOLDINGS, encodeHoldings(flags, history.holdings(originsIn(this.#c.map()), now)))
   }
-}
-
-/** The origins that are members, also if they are down. */
-export function originsIn({members}: ClusterMap): Set<number> {
-  return new Set(members.flatMap((member) => (member ? incarnationTag(member.incarnation) : [])))
 }

@@ -12,10 +12,11 @@
  */
 import {matchesGlob} from '../../../base/glob.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
+import {incarnationTag, type Link} from '../../cluster/peer/link.ts'
 import {MESSAGE_SUBSCRIBERS} from '../../cluster/peer/message.ts'
 import {PATTERN, hearsWrites} from '../session/subscriptions.ts'
 import {MovingSubscribers} from './moving-subscribers.ts'
-import type {Link} from '../../cluster/peer/link.ts'
+import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {PubSub} from './pubsub.ts'
 import type {Kind} from '../session/subscriptions.ts'
 import type {MemberInfo} from '../../cluster/map/member.ts'
@@ -231,4 +232,9 @@ function sumMatching(counts: Iterable<[string, number]>, channel: Buffer): numbe
 
 export function hasSubscribers({isVoterOnly, log, standalonePort}: MemberInfo): boolean {
   return (!isVoterOnly && !log) || standalonePort !== undefined
+}
+
+/** The origins that are members, also if they are down. */
+export function originsIn({members}: ClusterMap): Set<number> {
+  return new Set(members.flatMap((member) => (member ? incarnationTag(member.incarnation) : [])))
 }
