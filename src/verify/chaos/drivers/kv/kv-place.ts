@@ -55,6 +55,7 @@ export class KvPlace extends ProcessPlace {
   /** Injects faults into the process's clock, main thread and disk. */
   readonly #preload: PreloadControl
   #isDiskFull = false
+  #wipedId: string | null = null
   /** When the simulated machine went to sleep, in monotonic ms. Null while it is awake. */
   #sleepsSince: number | null = null
 
@@ -118,6 +119,12 @@ export class KvPlace extends ProcessPlace {
   override wipe(): void {
     super.wipe()
     this.#preload.forgetFiles()
+    this.#wipedId = this.nodeId
+  }
+
+  /** True while `nodeId` still names the node whose disk was emptied. A process that starts here is another node. */
+  get isWiped(): boolean {
+    return this.nodeId === this.#wipedId
   }
 
   /** While true, the process's writes to files fail with ENOSPC. */

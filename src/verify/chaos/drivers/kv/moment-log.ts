@@ -21,6 +21,11 @@ const ADMISSION_MS = 3_000
 
 type Range = ClusterState['ranges'][number]
 
+interface RaftIds {
+  readonly leader: string | null
+  readonly voters: readonly string[]
+}
+
 export class MomentLog {
   /** Oldest first. */
   readonly moments: Moment[] = []
@@ -35,7 +40,7 @@ export class MomentLog {
   #leaderHeardMs = -Infinity
   #revision = -1
   #term = -1
-  #raft: Pick<Moment, 'leader' | 'voters'> = {leader: '', voters: []}
+  #raft: RaftIds = {leader: null, voters: []}
   #copiesOf: Moment['copiesOf'] = () => []
   #receivers: readonly string[] = []
   /** The first bucket of each range in the newest map. */
@@ -63,7 +68,7 @@ export class MomentLog {
 
   async #ask(place: KvPlace): Promise<void> {
     // The answer costs a node some milliseconds, and no follower knows more than its leader.
-    const isLeader = place.name === this.#raft.leader
+    const isLeader = place.nodeId === this.#raft.leader
     if (!isLeader && place.state !== 'starting' && this.#now() - this.#leaderHeardMs < 2 * ASK_MS)
       return void this.#loadedMs.delete(place.name)
     const askedMs = this.#now()
@@ -131,10 +136,10 @@ export class MomentLog {
     // The voters change without a new revision, and a follower may know older ones.
     if (term < this.#term || (term === this.#term && leader !== from.nodeId)) return
     this.#term = term
-    const voters = members.filter(({isVoter}) => isVoter).map(({id}) => nameOf(id))
+    const voters = members.filter(({isVoter}) => isVoter).map(({id}) => id)
     if (voters.length < this.#raft.voters.length)
-      this.#noteDrop(`the cluster is left with ${counted(voters.length, 'voter')}`, voters, null, 0)
-    this.#raft = {leader: nameOf(leader), voters}
+      this.#noteDrop(`the cluster is left with ${counted(voters.length, 'voter')}`, voters.map(nameOf), null, 0)
+    this.#raft = {leader, voters}
   }
 
   #noteLostCopies(before: Moment['copiesOf'], state: ClusterState, removedMs: ReadonlyMap<string, number>): void {
@@ -162,7 +167,7 @@ export class MomentLog {
       if (times) waits.set(name, times.waitedMs)
     }
     this.stalls.look(nowMs, waits)
-    const fromMap = {...this.#raft, receivers: this.#receivers, copiesOf: this.#copiesOf}
+    const fromMap = {...raftOf(this.#cluster, this.#raft), receivers: this.#receivers, copiesOf: this.#copiesOf}
     const moment = {...faultsOf(this.#cluster, this.#loadedMs, nowMs), ...fromMap}
     const text = JSON.stringify([moment, this.#revision])
     // The change happened at some time since the last look. A longer time than a lease is a stall, and excuses nothing.
@@ -217,6 +222,18 @@ export function lostCopies(
     for (const lost of had) if (!has.includes(lost)) found.set(`${lost} ${had[0]}`, {bucket, lost, master: had[0]!})
   }
   return [...found.values()]
+}
+
+/** A node whose disk the tester has emptied has no name any more: the process in its place cannot vote for it. */
+export function raftOf(
+  cluster: Pick<KvCluster, 'placeOf'>,
+  {leader, voters}: RaftIds,
+): Pick<Moment, 'leader' | 'voters'> {
+  const nameOf = (id: string | null): string => {
+    const place = cluster.placeOf(id)
+    return place && !place.isWiped ? place.name : ''
+  }
+  return {leader: nameOf(leader), voters: voters.map(nameOf)}
 }
 
 /** The part of a moment that the tester knows without asking a node. */

@@ -1,8 +1,8 @@
 import {expect, test} from 'vitest'
-import {dateLoss, lostCopies, faultsOf} from '../../../../../src/verify/chaos/drivers/kv/moment-log.ts'
+import {dateLoss, lostCopies, faultsOf, raftOf} from '../../../../../src/verify/chaos/drivers/kv/moment-log.ts'
 import {Network} from '../../../../../src/verify/chaos/drivers/proxy.ts'
 import {excusesFrom} from '../../../../../src/verify/chaos/outages/excuses.ts'
-import {CALM, NOW_MS, since} from '../../outages/record.ts'
+import {CALM, NOW_MS, cutOff, since} from '../../outages/record.ts'
 import type {KvPlace} from '../../../../../src/verify/chaos/drivers/kv/kv-place.ts'
 
 test('a starting node counts as running 3 s after it has read its journal', () => {
@@ -48,4 +48,15 @@ test.each<[string, string[], string[], string[]]>([
     2,
   )
   expect(found.map(({lost}) => lost)).toEqual(names)
+})
+
+test('the process that starts on an emptied disk does not have the vote of the node before it', () => {
+  const places = ['n1', 'n2', 'n3'].map((name) => ({name, nodeId: name, isWiped: name === 'n1'}) as KvPlace)
+  const placeOf = (id: string | null): KvPlace | undefined => places.find(({nodeId}) => nodeId === id)
+  const raft = raftOf({placeOf}, {leader: 'n1', voters: ['n1', 'n2', 'n3']})
+  const moment = since(9_000, {...raft, ...cutOff('n2'), running: ['n1', 'n2', 'n3'], copiesOf: () => ['n3', 'n2']})
+  const wait = {kind: 'wait', port: 'proxy', entries: ['p1'], commands: [], text: '', bucket: 1} as const
+  expect(excusesFrom([CALM, moment], [])({...wait, beganMs: NOW_MS - 6_000, endedMs: NOW_MS})).toBe(
+    'no copy with a majority',
+  )
 })
