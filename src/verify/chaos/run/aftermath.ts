@@ -70,7 +70,7 @@ export async function checkAftermath(
   const {fsync = 'everysec', durationMs} = options
   const read: Read = (addresses) => readContent(addresses, keys, {...options, access})
   const content = await read(driver.addresses())
-  const compareNow = async (): Promise<string> => compare(await read(driver.addresses()), content)
+  const compareAt = async (addresses: readonly Address[]): Promise<string> => compare(await read(addresses), content)
   const ifTime: typeof checked = async (what, look) => {
     const isLate = durationMs <= SHORT_RUN.durationMs && options.now() > SHORT_RUN.lateMs
     return isLate || signal.aborted ? {what, result: 'skipped', detail: NO_TIME} : checked(what, look)
@@ -82,7 +82,7 @@ export async function checkAftermath(
     async () => {
       if (fsync === 'no') return null
       await driver.restartAll()
-      return compareNow()
+      return compareAt(driver.addresses())
     },
   )
   // After this change, and after a load, a journal starts with none of the data. Neither may end before it has all.
@@ -90,7 +90,7 @@ export async function checkAftermath(
     if (fsync === 'no') return null
     for (const mode of ['no', fsync] as const) await driver.linked((link) => setFsync({link, mode, ...limits}))
     await driver.restartAll(false)
-    return compareNow()
+    return compareAt(driver.addresses())
   })
   const backedUp = Promise.withResolvers<void>()
   const restored = ifTime('a backup restores everything, also after a power cut right after the load', async () => {
@@ -99,13 +99,7 @@ export async function checkAftermath(
       takeBackup({link, path, maxPauseMs: PAUSE_MS, onProgress: () => undefined, ...limits}),
     )
     backedUp.resolve()
-    const fresh = new KvDriver({...options, ...FRESH, fsync: 'everysec', tls, folder: join(options.folder, 'restored')})
-    try {
-      await fresh.startFrom(path)
-      return compare(await read(fresh.addresses()), content)
-    } finally {
-      await fresh.end()
-    }
+    return withLoaded(path, {...options, tls}, compareAt)
   })
   await Promise.race([backedUp.promise, restored])
   if (signal.aborted) return [revived, changed, await restored]
@@ -113,14 +107,12 @@ export async function checkAftermath(
   const replayed = checked('a fresh cluster has the same data after a replay of the data log', async () => {
     await logStopped
     if (logFolder === null) return null
-    return withReplay(logFolder, {...options, tls}, signal, async (addresses) =>
-      compare(await read(addresses), content),
-    )
+    return withReplay(logFolder, {...options, tls}, signal, compareAt)
   })
   await Promise.allSettled([logStopped])
   const saved = await ifTime(
     'nodes stop gracefully one after the other, and the last one has all data after a restart from its savefile',
-    async () => compare(await read([await driver.startLast(await driver.stopAll())]), content),
+    async () => compareAt([await driver.startLast(await driver.stopAll())]),
   )
   return [revived, changed, await restored, await replayed, saved]
 }
@@ -145,6 +137,21 @@ export function compare(found: Content, expected: Content): string {
   if (count > 0)
     throw new Error(`${formatCount(count)} of ${formatCount(expected.size)} keys differ: ${first.join('; ')}`)
   return `${formatCount(expected.size)} keys`
+}
+
+/** Runs `look` on a temporary node that has loaded the backup, lost its power and started again. */
+async function withLoaded(
+  backup: string,
+  options: KvDriverOptions,
+  look: (addresses: readonly Address[]) => Promise<string>,
+): Promise<string> {
+  const fresh = new KvDriver({...options, ...FRESH, fsync: 'everysec', folder: join(options.folder, 'restored')})
+  try {
+    await fresh.startFrom(backup)
+    return await look(fresh.addresses())
+  } finally {
+    await fresh.end()
+  }
 }
 
 /** Replays the whole data log into a temporary cluster, and runs `look` on that cluster. */

@@ -77,6 +77,7 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
   const events = new Events(clock)
   const {settings} = plan
   const options = {...driverOptions(settings, clusterFolder, clock, events), earlierPorts: saved?.ports}
+  const timed = {...options, durationMs: settings.durationMs}
   let run: ChaosRun | undefined
   const driver = plan.makeDriver(options, () => run?.hotBuckets ?? [])
   const signals = new Signals(driver)
@@ -98,12 +99,7 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
         backUp: (workload) => backUpUnderLoad(driver, options, workload, signals.signal),
         memory: driver.fullMemory(settings),
         checks: ({stored}) =>
-          checkAftermath(
-            driver,
-            {...options, durationMs: settings.durationMs},
-            [...(sitting?.earlierKeys ?? []), ...stored],
-            signals.signal,
-          ),
+          checkAftermath(driver, timed, [...(sitting?.earlierKeys ?? []), ...stored], signals.signal),
       }),
       about: aboutRun(plan),
     })
