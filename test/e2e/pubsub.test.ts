@@ -6,7 +6,7 @@
  */
 import {Cluster as RedisCluster, Redis} from 'ioredis'
 import {createCluster} from 'redis'
-import {afterAll, beforeAll, describe, expect, test} from 'vitest'
+import {afterAll, afterEach, beforeAll, describe, expect, test} from 'vitest'
 import {ProcessCluster} from './support/processes.ts'
 import {encodeCommand, rawConnection, type Arg, type RawConnection} from '../support/raw-connection.ts'
 import {parseReply} from '../support/resp-split.ts'
@@ -45,6 +45,10 @@ async function receive(connection: RawConnection): Promise<Plain> {
 }
 
 describe('a node that reads a message and a later request in one turn', () => {
+  // The publisher waits for the node until it is declared down. After its return it is sent buckets, and the next
+  // message would arrive behind those, in a later turn.
+  afterEach(() => nodes.settled(2))
+
   /** Publishes while the listener's node stands still, and then sends the listener's request. */
   async function publishThenSend(listener: RawConnection, request: string, channel: string): Promise<void> {
     const [speaker, other] = [await connect(nodes.ports[0]!), await connect(nodes.ports[1]!)]
