@@ -59,7 +59,7 @@ const NO_TIME = 'a short run has no time for it on this machine'
 
 type Read = (addresses: readonly Address[]) => Promise<Content>
 
-/** Afterwards the cluster may be stopped. Errors: none; a failure is returned as a check. */
+/** Afterwards the cluster may be stopped. Errors: those of the first read; a later failure is returned as a check. */
 export async function checkAftermath(
   driver: KvDriver,
   options: DriverOptions & Pick<Settings, 'durationMs'>,
