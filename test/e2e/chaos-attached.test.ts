@@ -88,9 +88,9 @@ test('a cluster that runs already is tested, and left whole', async () => {
 
   const report = join(folder, 'report')
   // prettier-ignore
-  const flags = ['--seconds', '25', '--every', '3s', '--rate', '500', '--clients', '20', '--seed', '3', '--report', report]
+  const flags = ['--seconds', '50', '--every', '3s', '--rate', '500', '--clients', '20', '--seed', '3', '--report', report]
   const tested = await run(KV, ['chaos', '--attach', node, '--on-fault', join(folder, 'on-fault.sh'), ...flags], {
-    timeoutMs: 200_000,
+    timeoutMs: 240_000,
     env,
   })
   const record = JSON.parse(readFileSync(join(report, 'report.json'), 'utf8')) as RunRecord

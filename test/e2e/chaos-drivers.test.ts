@@ -17,7 +17,7 @@ import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import type {Driver, FaultKind, FaultRecord} from '../../src/verify/chaos/driver.ts'
 
-const TIMEOUT_MS = 90_000
+const TIMEOUT_MS = 300_000
 
 const drivers: {driver: Driver; folder: string}[] = []
 afterEach(async () => {

@@ -15,7 +15,7 @@ import {REPO_ROOT} from '../paths.ts'
 
 const GROUP = process.env['KV_TESTS_GROUP']
 /** The files whose tests only compute, so that their results do not depend on how much CPU time they get. */
-const COMPUTING = /^test\/(base|core|rdb|record|resp|datalog\/rebuild|verify\/(model|sim|workload))\//
+const COMPUTING = /^test\/(base|core|rdb|record|resp|verify\/(model|sim|workload))\//
 /** Clusters of real processes wait for real timeouts. A test that only computes may have to wait for all of those. */
 const TIMEOUT_MS = GROUP === 'computing' ? 3_600_000 : 300_000
 

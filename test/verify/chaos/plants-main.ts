@@ -32,7 +32,7 @@ import type {RunRecord} from '../../../src/verify/chaos/run-record.ts'
 /** The faults that bring it out, and flags that differ from `BASE`. */
 const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[]]>> = {
   'ack-before-replica': ['partition,one-way,late,kill'],
-  'ack-majority': ['partition,kill', '--replicas', '2', '--nodes', '5', '--every', '1s'],
+  'ack-majority': ['late,one-way,kill', '--replicas', '2', '--every', '1s', '--rate', '800'],
   'dirty-read': ['partition,one-way,late,kill'],
   'read-without-lease': ['partition,one-way,isolate-leader,pause'],
   'sleep-unnoticed': ['sleep'],
