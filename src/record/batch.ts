@@ -23,8 +23,7 @@
  * `continued` (the last record's group continues in the next frame) and `continuation` (the first record's group began
  * in an earlier one). So a reader knows that a group is incomplete without parsing any record.
  */
-import {crc32Of} from './crc32.ts'
-import {joinCrc32} from './crc32-join.ts'
+import {crc32Of, joinCrc32} from './crc32.ts'
 import {RECORD_BATCH_BYTES_MAX, RECORD_BYTES_MAX} from '../constants.ts'
 import {RECORD_HEAD_BYTES, type Fault} from './layout.ts'
 

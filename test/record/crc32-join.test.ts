@@ -1,6 +1,6 @@
 import {crc32} from 'node:zlib'
 import {expect, test} from 'vitest'
-import {joinCrc32} from '../../src/record/crc32-join.ts'
+import {joinCrc32} from '../../src/record/crc32.ts'
 import {seededRandom} from '../support/random.ts'
 
 test('crc32: of two pieces as one, wherever they are cut', () => {

@@ -73,8 +73,7 @@
  * report "newer" instead of "damaged".
  */
 import {assert} from '../../base/assert.ts'
-import {crc32Of} from '../../record/crc32.ts'
-import {joinCrc32} from '../../record/crc32-join.ts'
+import {crc32Of, joinCrc32} from '../../record/crc32.ts'
 import {KV_VERSION, LOG_ENTRY_BYTES_MAX, TIME_MS_MAX} from '../../constants.ts'
 import {LOG_NOTE, LOG_RECORDS} from '../../record/log-entry.ts'
 import type {LogIdentity} from '../types.ts'
