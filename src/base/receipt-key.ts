@@ -19,6 +19,11 @@ export function receiptKey(tag: number, client: string): Buffer {
   return Buffer.from(PREFIX + tagPrefix(tag) + client)
 }
 
+/** A key that exists only inside a transaction over several buckets. `tag` is a hash tag in braces. */
+export function temporaryKey(tag: string, number: number): Buffer {
+  return Buffer.from(`${PREFIX}${tag}${'0'.repeat(16)}:${number}`)
+}
+
 /** Hot path: nearly every key fails one of the first comparisons. */
 export function isReceiptKey(bytes: Buffer, from = 0, length = bytes.length): boolean {
   if (length < BYTES_MIN || length > BYTES_MAX || bytes[from] !== K || bytes[from + PREFIX.length] !== OPEN)

@@ -24,7 +24,7 @@
  * | PARTS       | type, key, pairs, [expireAt] | one MAP_SET (type 0) or PART_SET for each pair, in order; then
  *               EXPIRE_AT, if the record has an expiry |
  * | RECEIPT     | key, value               | no key changes: the bucket keeps the replies of a forwarded batch
- *                                          (receipt.ts) |
+ *                                          (receipt.ts), or the state of a transaction (intent.ts) |
  *
  * SET_RANGE exists from feature level 5 on, PARTS from level 7 on, RECEIPT from level 8 on. As a change, PARTS takes
  * one seq for each pair and carries the last of them.

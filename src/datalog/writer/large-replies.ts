@@ -10,6 +10,7 @@ import {FRAME_CONTINUATION, FRAME_HEAD_BYTES, frameEnd, frameFlags, sealFrame} f
 import {FLAG_EXPIRE_AT, FLAG_FIELD, FLAG_VALUE, RECORD_HEAD_BYTES} from '../../record/layout.ts'
 import {OP_RECEIPT} from '../../record/op.ts'
 import {RECEIPT_HEAD_BYTES, repliesUpTo} from '../../record/receipt.ts'
+import {intentKind} from '../../record/intent.ts'
 
 const LENGTH_BYTES = 4
 const KEY_LENGTH_OFF = RECORD_HEAD_BYTES - LENGTH_BYTES
@@ -40,6 +41,7 @@ function shortenFrame(row: Buffer, start: number): Buffer | null {
   for (let at = start + FRAME_HEAD_BYTES, next; at < end; at = next, count++) {
     next = recordEnd(row, at)
     if (row[at] !== OP_RECEIPT || next - at <= LOGGED_REPLY_BYTES_MAX) continue
+    if (intentKind(row, at + RECORD_HEAD_BYTES + LENGTH_BYTES) !== undefined) continue
     const record = shortenReceipt(row.subarray(at, next))
     if (record === null) continue
     pieces.push(row.subarray(from, at), record)

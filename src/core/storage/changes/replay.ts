@@ -6,6 +6,7 @@ import {SHARED_READ_BYTES} from '../../../constants.ts'
 import {Change, RecordCursor} from '../../../record/codec.ts'
 import {OP_RECEIPT} from '../../../record/op.ts'
 import {PREFETCH_MAX, Prefetch} from '../keyspace/prefetch.ts'
+import {readIntent} from '../../../record/intent.ts'
 import type {Effects} from './effects.ts'
 
 /**
@@ -37,8 +38,11 @@ export class Replay {
     epoch[bucket] = record.epoch
     seq[bucket] = record.seq
     change.read(record)
-    if (record.op === OP_RECEIPT) keyspace.receipts.apply(change)
-    else {
+    if (record.op === OP_RECEIPT) {
+      const intent = readIntent(record)
+      if (intent === null) keyspace.receipts.apply(change)
+      else keyspace.intents.apply(bucket, intent)
+    } else {
       change.hash = keyspace.hash(buf, keyOff, keyLen)
       change.node = keyspace.find(bucket, change.hash, buf, keyOff, keyLen)
       keyspace.types.apply(change)

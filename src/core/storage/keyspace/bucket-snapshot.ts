@@ -8,8 +8,8 @@
  * written. When `step` reports the end, the output gives exactly the state at that moment. The snapshot waits while a
  * job holds the bucket (record-feed.ts).
  *
- * Large values are copied over several steps (long-value.ts), so that no step is long. The bucket's receipts follow its
- * keys.
+ * Large values are copied over several steps (long-value.ts), so that no step is long. The bucket's receipts and
+ * intents follow its keys.
  */
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
@@ -17,6 +17,7 @@ import {OP_EXPIRE_AT, OP_RECEIPT} from '../../../record/op.ts'
 import {RECEIPT_HEAD_BYTES, writeReceiptHead, type Receipt} from '../../../record/receipt.ts'
 import {expireAt, isLarge, tableOf} from './node.ts'
 import {LongValue} from './long-value.ts'
+import {keyBytesOf, type Intent} from '../../../record/intent.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {PartsPacker, RecordWriter} from '../../../record/codec.ts'
 
@@ -104,6 +105,7 @@ export class BucketSnapshot {
       if (this.#isLastSlot) {
         const receipt = (this.#receipts ??= this.#effects.keyspace.receipts.of(this.bucket)).next().value
         if (receipt === undefined) {
+          for (const intent of this.#effects.keyspace.intents.of(this.bucket)) this.#writeIntent(intent)
           this.end()
           return left
         }
@@ -210,6 +212,14 @@ export class BucketSnapshot {
       return 1
     }
     return this.#writeNow()
+  }
+
+  #writeIntent(intent: Intent): void {
+    const keyBytes = keyBytesOf(intent)
+    this.#change.op = OP_RECEIPT
+    this.#change.setKey(intent.bytes, 0, keyBytes)
+    this.#change.setValue(intent.bytes, keyBytes, intent.bytes.length - keyBytes)
+    this.#write()
   }
 
   #writeNow(): number {

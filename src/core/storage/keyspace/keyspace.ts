@@ -3,6 +3,7 @@ import {Types} from '../types/registry.ts'
 import {KeyStore} from './key-store.ts'
 import {Prefetch} from './prefetch.ts'
 import {ReceiptTable} from '../receipts/receipt-table.ts'
+import {IntentTable} from '../receipts/intent-table.ts'
 import type {PartsOfType} from '../types/type.ts'
 
 /** A value above this size is copied in steps. Copying a smaller one at once takes a few ms at most. */
@@ -11,6 +12,7 @@ const LONG_VALUE_BYTES = 4 * 1024 * 1024
 export class Keyspace extends KeyStore {
   readonly types: Types = new Types(this)
   readonly receipts = new ReceiptTable()
+  readonly intents = new IntentTable()
   /** Warms the CPU cache for commands with many keys. */
   readonly prefetch: Prefetch = new Prefetch(this)
   /** A value of more bytes than this is copied in steps. Tests lower it. */
@@ -23,13 +25,14 @@ export class Keyspace extends KeyStore {
 
   /** True if a snapshot of the bucket would have no record. */
   isBlank(bucket: number): boolean {
-    return this.bucketCount(bucket) === 0 && !this.receipts.has(bucket)
+    return this.bucketCount(bucket) === 0 && !this.receipts.has(bucket) && !this.intents.has(bucket)
   }
 
-  /** Discards this node's copy of the bucket. Unlike a client's CLEAR, this also discards the bucket's receipts. */
+  /** Discards this node's copy of the bucket. Unlike a client's CLEAR, this also discards the receipts and intents. */
   dropCopy(bucket: number): void {
     this.clearBucket(bucket)
     this.receipts.drop(bucket)
+    this.intents.drop(bucket)
   }
 
   /** The memory of a key, including its share of search indexes. A large value is estimated from `samples` parts. */
