@@ -295,6 +295,10 @@ export const SCRIPT_THREADS_MAX = 4
  * must fit one log entry.
  */
 export const SCRIPT_CHANGES_BYTES_MAX = 960 * 1024 * 1024
+/** The changes of a transaction over several buckets on one node. Those of one bucket become the value of a record. */
+export const CROSSING_CHANGES_BYTES_MAX = 480 * 1024 * 1024
+/** The memory of a value that such a transaction copies to another bucket. */
+export const CROSSING_VALUE_BYTES_MAX = 128 * 1024 * 1024
 export const LUA_CALL_DEPTH_MAX = 5_000
 /**
  * Scripts in the cluster map: all, those that came by EVAL, and the bytes of all. Above a limit the oldest are evicted,

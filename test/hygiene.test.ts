@@ -18,6 +18,8 @@ const LONG_FILES: Readonly<Record<string, string>> = {
   'src/core/engine.ts': 'joins all parts of the engine: the only file that knows all',
   'src/core/cluster/replication/master.ts': 'the life of a bucket at its master, one transition after the other',
   'src/core/cluster/cluster.ts': 'joins all parts of the cluster core, as engine.ts does for the engine',
+  'src/core/routing/entry/forwarder.ts':
+    "chooses among a session's four routes, and keeps its requests in order across them",
   'src/core/storage/keyspace/dict.ts': 'one table with linear hashing: find, grow, shrink and scan share its layout',
   'src/core/storage/types/hash/hash-store.ts': 'both encodings of a map behind one set of operations',
   'src/core/storage/keyspace/memory.ts': 'the allocator: pages, size classes and extents refer to each other',

@@ -89,6 +89,7 @@ import type {RelayContext} from './cluster/engine-port.ts'
 import type {ClusterMap} from './cluster/map/cluster-map.ts'
 import type {MemberInfo} from './cluster/map/member.ts'
 import {Search} from './execution/search/search.ts'
+import {Commits} from './execution/commit/commits.ts'
 
 const FIRST_STEP_BUDGET = 1000
 /** The byte '-', with which every error reply begins. */
@@ -123,6 +124,7 @@ export class Engine {
   readonly blocking: Blocking
   /** Requests that are answered later, and wait for something other than a key. */
   readonly waits: Waits
+  readonly commits: Commits
   /** This node's role for each bucket. Without a cluster it is master of all buckets. */
   readonly roles: Roles
   /** Delays a reply until its data is replicated and the lease is valid. Null without a cluster. */
@@ -189,6 +191,7 @@ export class Engine {
     this.parking = new Parking(host, this.effects, this.faults, jobListener(this))
     this.events = new Events(this, options.now)
     this.waits = new Waits(host, this.faults)
+    this.commits = new Commits(this)
     this.roles = new Roles(this.parking, roleListener(this))
     this.pubsub = new PubSub(host, () => this.#runningSession)
     this.sentinel = new SentinelWatch(this, host)
@@ -392,6 +395,20 @@ export class Engine {
     if (this.monitors.size > 0) this.feedMonitors(context, 'lua')
   }
 
+  /** Runs a call of a transaction over several buckets. The entry node has already made the admission checks. */
+  runInBranch(context: Context, command: Command): void {
+    const replyStart = context.out.pos
+    this.#perform(context, command)
+    if (command.firstKey !== 0 && context.bucket >= 0) this.#countInBucket(context, replyStart)
+  }
+
+  /** Passes on the changes that were made outside of `execute`. */
+  afterCommit(): void {
+    if (this.tracking.owesKeys) this.tracking.tellOwed()
+    this.keyspace.watcher?.catchUp()
+    if (this.blocking.isReady) this.blocking.serve()
+  }
+
   /** Runs timers and periodic upkeep. The driver calls this about ten times a second. */
   tick(unixMs: number): void {
     this.setTime(unixMs)
@@ -482,7 +499,7 @@ export class Engine {
     if (this.monitors.size > 0 && (command.bits & (IS_SKIP_MONITOR | IS_ADMIN)) === 0) this.feedMonitors(context)
   }
 
-  /** Calls the command's handler and counts the call. Returns false if the request was parked, and will be retried. */
+  /** Calls the command's handler and counts the call. Returns false if the request will be tried again. */
   #perform(context: Context, command: Command): boolean {
     context.command = command
     context.hasFailed = false
@@ -496,8 +513,8 @@ export class Engine {
     if (context.session.database === NO_DATABASE) noteWrite(context.session, command, context.bucket)
     // A hold reports its buckets to the gate only when it replies, because other sessions' replies leave meanwhile.
     if (this.gate !== null && this.effects.uncommitted === null) this.#touch(this.gate, context, command)
-    if (context.verdict === PARKED) return false
-    if ((command.bits & IS_UNCOUNTED) !== 0 || isPoller(context.session)) return true
+    if (context.verdict === PARKED || session.strayed !== null) return false
+    if ((command.bits & IS_UNCOUNTED) !== 0 || context.isOfBranch || isPoller(context.session)) return true
     command.calls++
     this.stats.commandsEver++
     if (context.hasFailed) command.failedCalls++

@@ -4,18 +4,17 @@
  */
 import {shortHash} from '../base/sha1.ts'
 
-/** These commands are split by bucket, and so are not atomic. */
+/** These commands are the same command for each bucket's keys. With `spread-transactions split` they are not atomic. */
 export const SPLIT_COMMANDS: ReadonlySet<string> = new Set([
   ...['mget', 'mset', 'del', 'unlink', 'exists', 'touch'],
   ...['json.mget', 'json.mset'],
 ])
-/** These commands cover all buckets, which a transaction or script cannot do. */
+/** In a transaction or script, these commands hold all buckets. */
+export const HOLDS_ALL_BUCKETS: ReadonlySet<string> = new Set(['dbsize', 'keys', 'scan', 'randomkey', 'flushdb'])
+
+/** These commands cover all buckets. */
 export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([
-  'dbsize',
-  'keys',
-  'scan',
-  'randomkey',
-  'flushdb',
+  ...HOLDS_ALL_BUCKETS,
   'flushall',
   'swapdb',
   ...['ft.search', 'ft.aggregate', 'ft.info', 'ft.tagvals'],
@@ -36,9 +35,9 @@ export const SPLIT_ARGUMENTS_MAX = 400_000
 const CROSSSLOT = "CROSSSLOT Keys in request don't hash to the same slot"
 const USE_TAGS = 'give them one hash tag, as in {user:1}:a and {user:1}:b'
 export const ERR_CROSSES = `${CROSSSLOT}. This database is spread: ${USE_TAGS}`
-export const ERR_TRANSACTION_CROSSES = `${ERR_CROSSES}, or let kv split transactions without WATCH: kv config set spread-transactions split`
+export const ERR_CROSSING_REFUSED = `${ERR_CROSSES}, or allow any keys: kv config set spread-transactions atomic`
+export const ERR_CROSSING_TOO_NEW = `${ERR_CROSSES}, or allow any keys: kv cluster upgrade`
 export const ERR_SCRIPT_CROSSES = `ERR Script attempted to access keys that do not hash to the same slot. This database is spread: declare a key, and ${USE_TAGS}`
-export const ERR_TOO_MANY_ARGUMENTS = `ERR a transaction over several buckets may have ${SPLIT_ARGUMENTS_MAX} arguments: send them in several`
 export const ERR_SPREADING = 'TRYAGAIN This database is being spread over all nodes: see kv database list'
 export const ERR_CONVERTING = 'ERR a database is being spread: see kv database list'
 export const ERR_SWAPPED = 'TRYAGAIN The database was spread or swapped while this request waited'

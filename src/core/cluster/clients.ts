@@ -32,7 +32,7 @@ export interface ParkedWork {
   isParked(bucket: number): boolean
   isFree(bucket: number): boolean
   hasJob(bucket: number): boolean
-  holderOf(bucket: number): object | undefined
+  holderOf(bucket: number): {readonly delaysHandoff: boolean} | undefined
   protects(bucket: number, node: number): boolean
   park(bucket: number): void
   unpark(bucket: number): void

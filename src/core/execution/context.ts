@@ -29,6 +29,7 @@ import type {Restrictions} from './acl/restrictions.ts'
 import type {DatabaseSizes} from './sizes/database-sizes.ts'
 import type {Job} from './waiting/parking.ts'
 import type {LateReply, Pace, Wait} from './waiting/waits.ts'
+import type {Program} from './script/program.ts'
 
 export const ERR_SYNTAX = 'ERR syntax error'
 export const ERR_NOT_INTEGER = 'ERR value is not an integer or out of range'
@@ -69,7 +70,8 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   /** The commands of the session's port. */
   tableOf(session: Session): CommandTable
   runInScript(context: Context, command: Command): void
-  feedMonitors(context: Context): void
+  runInBranch(context: Context, command: Command): void
+  feedMonitors(context: Context, from?: string): void
   startJob(context: Context, job: Job): void
   within<T>(context: Context, work: () => T): T
   runQueued(command: Command, request: Request): void
@@ -108,6 +110,10 @@ export class Context {
   spend: ((steps: number) => void) | null = null
   /** True if this context runs the commands of a script. */
   isOfScript = false
+  /** True if this context runs the calls of a transaction's branch. The entry node counts its client's commands. */
+  isOfBranch = false
+  /** If set, a command that runs a script passes it to this function instead. */
+  takesProgram: ((program: Program, keyCount: number) => void) | null = null
   /** True if a script's command was refused for using a key outside the script's bucket. */
   hasStrayed = false
   /** In a transaction or long script: the unfinished job of the last command. The job writes that command's reply. */

@@ -10,9 +10,9 @@ import type {JobListener} from './waiting/parking.ts'
 
 export function jobListener(engine: CommandPort): JobListener {
   return {
-    answering({bucket, isReadOnly, isSearch}) {
+    answering({bucket, isReadOnly, isSearch, gatesItself}) {
       if (bucket >= 0) engine.gate?.touch(bucket, !isReadOnly)
-      else if (!isSearch) engine.gate?.touchAll(!isReadOnly)
+      else if (!isSearch && !gatesItself) engine.gate?.touchAll(!isReadOnly)
     },
     replied: (bucket, bytes) => engine.stats.buckets.countReply(bucket, bytes),
     released: () => engine.blocking.lookAgain(),
@@ -30,6 +30,7 @@ export function roleListener(engine: CommandPort): RoleListener {
     startedServing(bucket) {
       engine.keyspace.setServed(bucket, true)
       engine.search.roleChanged(bucket, true)
+      engine.commits.startedServing(bucket)
     },
     stoppedServing(bucket) {
       engine.keyspace.setServed(bucket, false)

@@ -46,6 +46,16 @@ export interface DataPort {
   chance(): number
 }
 
+/** The transactions over several buckets: commit/commits.ts. */
+export interface CommitsPort {
+  /** Those that this node has committed for its clients, their further tries, and the waits on this node. */
+  readonly counts: {readonly transactions: number; readonly retries: number; readonly waits: number}
+  readonly hasPrepared: boolean
+  startedServing(bucket: number): void
+  work(): void
+  tick(): void
+}
+
 /** The parts of the engine that concern this node's place in its cluster. */
 export interface ClusterPort {
   readonly nodeId: string
@@ -56,6 +66,7 @@ export interface ClusterPort {
   readonly parking: Parking
   readonly blocking: Blocking
   readonly waits: Waits
+  readonly commits: CommitsPort
   readonly calls: PeerCalls
   readonly backups: Backups
   readonly undos: Undos

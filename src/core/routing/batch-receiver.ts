@@ -45,6 +45,7 @@ import {PassedAttempts} from './sender/passed-attempts.ts'
 import {readsFromNow, unblockAndRephrase} from './read-from-now.ts'
 import {isUnrepeatable} from './outgoing/unanswered.ts'
 import {ProxyNotes} from './proxy-notes.ts'
+import {isCrossing} from '../execution/database/crossing.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Request} from '../../resp/request.ts'
 import type {Session} from '../execution/session/session.ts'
@@ -71,7 +72,7 @@ export class BatchReceiver implements Router, BatchSource {
   /** The number of the attempt's requests that have not arrived yet. */
   #left = 0
   /** How the attempt is run. Null until its first request has arrived. */
-  #way: 'here' | 'passed' | 'scattered' | null = null
+  #way: 'here' | 'passed' | 'scattered' | 'crossing' | null = null
   /** The pieces of a `scattered` attempt. Null once no further request may join. */
   #pieces: PassedPieces | null = null
   /** The attempt's database, or on the cluster port its bucket. */
@@ -194,6 +195,8 @@ export class BatchReceiver implements Router, BatchSource {
     if (this.#way === null && attempt.handBack === null) {
       if (target === NONE) return this.#runAlone(command, request, out)
       this.#chooseWay(target, command!, request)
+      // Its replies or its receipt could not be kept in order with those of other requests, so it is alone.
+      if (this.#way === 'crossing') return this.#passOn(command!, request, out)
     }
     if (attempt.handBack === null && target === this.#target) {
       if (this.#way === 'here') return this.#runHere(request, out)
@@ -250,11 +253,13 @@ export class BatchReceiver implements Router, BatchSource {
     if (header.attempt === 1 && header.tag !== databases.of(header.database).tag) return attempt.end('unserved')
     this.#isInBatch = true
     header.bucket = forwarder === null ? target : bucketOfBatch(databases, header, this.#session, command, request)
-    if (header.bucket === MANY_BUCKETS) {
+    if (forwarder !== null && header.tag === SPREAD_TAG && isCrossing(databases, this.#session, {command, request}))
+      this.#way = 'crossing'
+    else if (header.bucket === MANY_BUCKETS) {
       this.#way = 'scattered'
       this.#pieces = new PassedPieces(this.#dispatch, attempt)
     } else this.#way = forwarder !== null && isElsewhere(roles, header.bucket) ? 'passed' : 'here'
-    forwarder?.pass(attempt, this.#pieces)
+    forwarder?.pass(attempt, this.#pieces, this.#way === 'crossing')
     if (this.#way === 'here') this.#runner.begin(header, userOf(this.#engine, this.#session).name)
   }
 
@@ -325,6 +330,7 @@ export class BatchReceiver implements Router, BatchSource {
   }
 
   #handBack(reason: HandBackReason, out: ReplyWriter): number {
+    this.#session.strayed = null
     this.#attempt.end(reason)
     this.#endTransaction()
     out.error(handBackText(this.#header.session, this.#attempt.handBack!))

@@ -6,7 +6,7 @@
  *   master       engine <- ForwardedSession <- connection <------------------------- Stream -+
  *
  * In the spread database plain requests take lanes, and a Scatter gives the others a BatchSender for each bucket
- * (spread/).
+ * (spread/). A request over several buckets is a transaction (crossing/).
  *
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */
@@ -49,6 +49,8 @@ import type {Carrier, Stream} from '../../tunnel/stream.ts'
 import type {Tunnel} from '../../tunnel/tunnel.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'
 import {askOnce} from './outgoing/ask-once.ts'
+import {Turns} from './crossing/turns.ts'
+import {FinishedTransactions} from './crossing/decider.ts'
 
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
@@ -73,6 +75,8 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly listeners = new Set<Listening>()
   readonly lastPops = new LastPops()
   readonly joinedReplies = new ReplyWriter()
+  readonly finished: FinishedTransactions = new FinishedTransactions(this)
+  readonly turns: Turns = new Turns(this)
   readonly #host: ForwardingHost
   readonly #idling = new Set<{closeIdle(): boolean}>()
   readonly #soon: Pick<Sender, 'send'>[] = []
@@ -80,6 +84,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly #unfinished = new Map<string, BatchRunner>()
   #unconfirmed = new Set<{confirm(): void}>()
   #retryMs = RETRY_MS
+  #transactionCount = 0
 
   constructor(engine: ForwardingEngine, host: ForwardingHost) {
     this.engine = engine
@@ -142,6 +147,10 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     const {databases} = this.engine
     if (!this.sendsBatches || !isLive(databases.spread) || notifiesOfWrites(this.engine)) return null
     return databases.indexOf(SPREAD_TAG)
+  }
+
+  newTransactionId(): string {
+    return `${this.#host.name}.${++this.#transactionCount}`
   }
 
   get missesMaster(): boolean {

@@ -14,11 +14,14 @@ import type {BlockedRequest} from '../execution/waiting/blocking.ts'
 import type {EventLoop} from '../../tunnel/event-loop.ts'
 import type {Stream} from '../../tunnel/stream.ts'
 import type {Tunnel} from '../../tunnel/tunnel.ts'
+import type {Commits} from '../execution/commit/commits.ts'
 
 export interface ForwardingEngine extends CommandPort {
   readonly lastCommand: Command
   execute(session: Session, request: Request, out: ReplyWriter): number
   uncountLast(): void
+  readonly commits: Commits
+  afterCommit(): void
 }
 
 /** Keeps the replies of requests that ran on this node until the earlier requests on lanes are answered. */

@@ -8,11 +8,12 @@ import {
   IS_TRANSACTION_CONTROL,
   RUNS_SCRIPT,
   USES_DATABASE,
+  FORMS_KEYS,
   type Command,
 } from '../execution/command/command.ts'
 import type {Request} from '../../resp/request.ts'
 
-const NEVER_PLAIN = IS_BLOCKING | IS_TRANSACTION_CONTROL | RUNS_SCRIPT | CROSSES_DATABASES | IS_ADMIN
+const NEVER_PLAIN = IS_BLOCKING | IS_TRANSACTION_CONTROL | RUNS_SCRIPT | CROSSES_DATABASES | IS_ADMIN | FORMS_KEYS
 
 /**
  * Whether a command's requests are plain. A command such as DEL is plain only with one key. The proxy's table of

@@ -5,7 +5,7 @@
  *   to the master   a control request: its name is empty, then a kind and perhaps a text
  *   from it         a note: like a bulk string, but with `&`; its first byte is its kind
  *
- * tunnel/lane-header.ts has one more control request.
+ * tunnel/lane-header.ts and branch-protocol.ts have more control requests.
  */
 import type {TrackingOptions} from '../execution/session/tracking-state.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
@@ -54,6 +54,20 @@ export const NOTE_BLOCKED = 8
 export const NOTE_PUBLISHED = 9
 /** CLIENT PAUSE holds the next request. Sent from feature level 10 on. */
 export const NOTE_PAUSED = 10
+/** Like NOTE_SPLIT, for a script that needs other buckets. Carries its name. This and the rest are of level 10. */
+export const NOTE_STRAYED = 11
+/** A transaction's try has failed on this master. Carries a setback (branch-protocol.ts), or the client's error. */
+export const NOTE_FAILED = 12
+/** The branch waits for a bucket. */
+export const NOTE_WAITS = 13
+/** An older transaction waits for the one whose id the note carries. */
+export const NOTE_WOUNDED = 14
+/** Precedes the reply to a call, and carries the frames of its messages. */
+export const NOTE_HELD_MESSAGES = 15
+/** Precedes the reply to a decision. Carries the time of the commit in decimal, or 0 if the transaction is aborted. */
+export const NOTE_DECIDED = 16
+/** A key for which the session sleeps may have data. */
+export const NOTE_WAKE = 17
 
 /** The part of a session's state that the master needs. */
 export interface SessionState {
@@ -97,10 +111,10 @@ export function writeNote(out: ReplyWriter, kind: number, write?: (out: ReplyWri
 }
 
 /** Like `writeNote`, but inserts the note at offset `at`, before the bytes that were written since. */
-export function insertNote(out: ReplyWriter, at: number, kind: number, text: string): void {
+export function insertNote(out: ReplyWriter, at: number, kind: number, body: string | Buffer): void {
   const behind = Buffer.from(out.buf.subarray(at, out.pos))
   out.rewind(at)
-  writeNote(out, kind, () => out.raw(Buffer.from(text)))
+  writeNote(out, kind, () => out.raw(Buffer.from(body)))
   out.raw(behind)
 }
 

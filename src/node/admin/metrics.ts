@@ -136,6 +136,21 @@ const DATA_METRICS: readonly Metric[] = [
     'Keys that were evicted at the memory limit.',
     ({engine}) => engine.effects.evictedKeys,
   ),
+  counter(
+    'kv_cross_bucket_transactions_total',
+    "Requests of this node's clients that have committed as a transaction over several buckets.",
+    ({engine}) => engine.commits.counts.transactions,
+  ),
+  counter(
+    'kv_cross_bucket_retries_total',
+    'Tries of such requests that gave way to another transaction, or met a move, failover or pause.',
+    ({engine}) => engine.commits.counts.retries,
+  ),
+  counter(
+    'kv_cross_bucket_waits_total',
+    'Times that such a transaction has waited on this node for another one.',
+    ({engine}) => engine.commits.counts.waits,
+  ),
   counter('kv_changes_total', 'Changes that were made here as master.', ({engine}) => engine.effects.changes),
   gauge(
     'kv_memory_used_bytes',

@@ -542,7 +542,7 @@ export class Master {
       const to = map.target[bucket]!
       const canBegin = roles.role[bucket] === ROLE_SERVING && this.#adding[bucket] === NO_NODE
       // A hold, or the sending of a large group, may take far longer than a handoff may.
-      if (!canBegin || parking.holderOf(bucket) || sets.isSending(bucket)) continue
+      if (!canBegin || parking.holderOf(bucket)?.delaysHandoff || sets.isSending(bucket)) continue
       if (this.#isKeptBack(now) || !this.#c.linkOf(to)?.isConnected) continue
       // A master that stops cannot wait for the target's search indexes.
       if (!map.members[this.#c.selfIndex()]?.stop && !this.#c.search.mayHandOver(map.members[to]!)) continue

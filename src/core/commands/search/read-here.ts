@@ -37,13 +37,12 @@ export interface Reading {
 /** A bucket in a hold is left for later, because its changes may be undone. */
 export function coverageOf({search, parking, roles, databases}: CommandPort, {keys}: Upkeep, ranges: string): Coverage {
   const isMoving = databases.spread?.phase === 'moving' && databases.convertingTag === keys.owner
-  const isHeld = (bucket: number): boolean => (parking.holderOf(bucket) ?? parking.stepping) !== parking.stepping
   const isFenced = (bucket: number): boolean =>
     isMoving || (keys.owner !== NO_TAG && roles.isDatabaseFenced(bucket, keys.owner))
   const suspects = roles.isFollowing || isMoving ? (parseBuckets(ranges) ?? []) : [...parking.holders.keys()]
   return search.shares.coverage(
     ranges,
-    suspects.filter((bucket) => isHeld(bucket) || isFenced(bucket)),
+    suspects.filter((bucket) => parking.isHeldByOther(bucket) || isFenced(bucket)),
   )
 }
 

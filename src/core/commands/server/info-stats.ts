@@ -33,6 +33,10 @@ export function stats(c: Context, facts: HostFacts): readonly Field[] {
     ['expired_subkeys', effects.expiredFields],
     ['evicted_scripts', c.engine.scripting.cache.evictedCount],
     ['killed_scripts', c.engine.scripting.runner.running.killedCount],
+    ...Object.entries(c.engine.commits.counts).map(([name, count]): [string, number] => [
+      `cross_bucket_${name}`,
+      count,
+    ]),
     ['evicted_keys', effects.evictedKeys],
     ['evicted_clients', counters.since(facts, 'connectionsEvicted')],
     ['keyspace_hits', counters.keyspaceHits],

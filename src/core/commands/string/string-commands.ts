@@ -2,7 +2,7 @@
 import {NO_EXPIRY, expireAt, valueLength} from '../../storage/keyspace/node.ts'
 import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {expireTime, nextExpiryUnit} from '../generic/expire-time.ts'
-import {lookupInBucket} from '../../execution/admission/gather.ts'
+import {lookupInBucket} from './many-buckets.ts'
 import type {ExpiryUnit} from '../generic/expire-time.ts'
 import {isKeyTooLong} from '../shared/arguments.ts'
 import {isString, replyString, setFromArgs, stringEquals} from './string-access.ts'

@@ -233,7 +233,7 @@ function queueFenceError({engine, session}: Context): string | null {
 /** SCAN and other reads of all buckets must not see half of a hold. True if the request was parked or refused. */
 function walksIntoHold(c: Context, {bits, firstKey}: Command): boolean {
   if (firstKey !== 0 || (bits & IS_READ_ONLY) === 0 || c.session.inTransaction) return false
-  const bucket = c.engine.parking.bucketOfOtherHold
+  const bucket = c.engine.parking.bucketInWayOf(c.session)
   return bucket >= 0 && parkOrRefuse(c, bucket)
 }
 

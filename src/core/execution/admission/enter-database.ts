@@ -12,10 +12,11 @@ import {MANY_BUCKETS, NO_BUCKET} from '../session/session.ts'
 import {abortTransaction} from './transaction-queue.ts'
 import {tagKeys, untagKeys} from '../command/tagging.ts'
 import {NOT_ALL_HERE, isElsewhere, isOnlyHere} from '../database/reach.ts'
-import {spreadBucketOf} from '../database/spread-buckets.ts'
+import {requestBucketOf} from '../database/spread-buckets.ts'
 import {SWAPPED_KEYS_MAX} from '../../../constants.ts'
 import {indexAt, reachOf, MANY_DATABASES, NO_DATABASE} from '../command/database-indexes.ts'
 import {isPassedWithoutKeys} from '../database/following.ts'
+import {expireWatched} from './watched-keys.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../context.ts'
 import type {QueuedCommand, Session} from '../session/session.ts'
@@ -50,7 +51,7 @@ export function enterDatabase(c: Context, command: Command): boolean {
 /** True if this node is the master of that database. In the spread one, it must be the master of the request's keys. */
 export function isMasterHere({engine, command, request}: Context, index: number): boolean {
   const database = engine.databases.of(index)
-  const bucket = database.isSpread ? spreadBucketOf(command, request) : database.bucket
+  const bucket = database.isSpread ? requestBucketOf(engine.databases, command, request) : database.bucket
   return bucket >= 0 && !isElsewhere(engine.roles, bucket)
 }
 
@@ -97,7 +98,12 @@ export function enterTransaction(c: Context): boolean {
   const isSpread = database.isSpread && !engine.roles.isPassing
   const bucket = isSpread ? spreadTransactionBucket(c) : database.bucket
   if (isSpread && bucket === NO_BUCKET) return false
-  const isAway = session.isPassingOn || bucket === MANY_BUCKETS || isElsewhere(engine.roles, bucket)
+  if (bucket === MANY_BUCKETS) {
+    if (session.watchesElsewhere && session.watchedDatabase !== index) return refuse(c, ERR_WATCHED_OTHER)
+    expireWatched(c)
+    return sendOn(c)
+  }
+  const isAway = session.isPassingOn || isElsewhere(engine.roles, bucket)
   if (session.watchesElsewhere || (isAway && session.watched.size > 0)) {
     if (session.watchedDatabase !== index) return refuse(c, ERR_WATCHED_OTHER)
     // If the database has moved since WATCH, the watched keys count as changed.

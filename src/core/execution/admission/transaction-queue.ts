@@ -63,14 +63,17 @@ export function abortTransaction(context: Context, error: string): void {
 
 /** Ends the session's transaction and its watches. */
 export function endTransaction(context: Pick<Context, 'session' | 'effects'>): void {
-  const {session} = context
+  endQueue(context.session)
+  endWatches(context)
+}
+
+export function endQueue(session: Session): void {
   session.inTransaction = false
   session.isTransactionBad = false
   session.queue = []
   session.queuedBytes = 0
   session.transactionBucket = NO_BUCKET
   session.queuedDatabase = NO_DATABASE
-  endWatches(context)
 }
 
 export function endWatches({session, effects}: Pick<Context, 'session' | 'effects'>): void {

@@ -33,6 +33,8 @@ const UNREAD_BYTES_MAX = 128 * 1024 * 1024
 export interface FeedSource {
   readonly effects: Effects
   readonly roles: Roles
+  readonly pause: {readonly isOn: boolean}
+  readonly commits: {readonly hasPrepared: boolean}
 }
 
 export interface FeedPage {
@@ -140,7 +142,9 @@ export class Feed {
     return this.#queue.size + Number(this.#snapshot !== null)
   }
 
+  /** No bucket is prepared during the pause of a cut. So without one, every transaction is whole in it or absent. */
   get #isCurrent(): boolean {
+    if (this.#data.pause.isOn && this.#data.commits.hasPrepared) return false
     return this.#left + this.#unreadBytes + this.#dropped.length === 0
   }
 

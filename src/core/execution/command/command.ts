@@ -161,6 +161,8 @@ export const CROSSES_DATABASES = 16_384
 export const IS_SEARCH = 32_768
 /** The proxy and the client library send the command on their own, so statistics leave it out. */
 export const IS_UNCOUNTED = 65_536
+/** SORT and SORT_RO, whose patterns may name keys of any bucket. */
+export const FORMS_KEYS = 131_072
 
 /** No option has a longer name. */
 const OPTION_BYTES_MAX = 16
@@ -328,6 +330,7 @@ function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: st
     (spec.group !== 'search' ? 0 : fullName === 'ft.cursor' ? IS_SEARCH : IS_SEARCH | USES_DATABASE) |
     (has('blocking') && spec.keys ? IS_BLOCKING : 0) |
     (ACROSS_DATABASES.has(fullName) ? CROSSES_DATABASES : 0) |
+    (spec.name === 'sort' || spec.name === 'sort_ro' ? FORMS_KEYS : 0) |
     (has('write') ? IS_WRITE : 0) |
     (has('readonly') ? IS_READ_ONLY : 0) |
     (has('denyoom') ? IS_DENY_OOM : 0) |

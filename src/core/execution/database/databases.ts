@@ -6,6 +6,7 @@ import {NO_TAG, tagBucket, tagPrefix} from '../../../base/database-tag.ts'
 import {SPREAD_TAG, databaseOfTag, isConverting, isLive, type Spread} from '../../../base/spread.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
+import {Strays} from './strays.ts'
 import type {OnUnknownOutcome} from '../../../protocol/kvbatch.ts'
 import type {Forwarding} from './forwarding.ts'
 
@@ -37,8 +38,11 @@ export class Databases {
   configuredCount = DATABASES_DEFAULT
   /** Whether a client gets an error or is disconnected when it is unknown whether its write has run. */
   onUnknownOutcome: OnUnknownOutcome = 'error'
-  /** Whether the spread database refuses or splits a transaction over several buckets. */
-  spreadTransactions: 'refuse' | 'split' = 'refuse'
+  /** What the spread database does with a request over several buckets (crossing.ts). */
+  spreadTransactions: 'atomic' | 'split' | 'refuse' = 'atomic'
+  /** True if all nodes can take part in a transaction over several buckets. */
+  hasCommits = false
+  readonly strays = new Strays()
   /** Null if there are no other nodes to forward to. */
   forwarding: Forwarding | null = null
   /** The tag of each database index, from the catalog. */
@@ -62,6 +66,10 @@ export class Databases {
    */
   get count(): number {
     return this.spread === null ? this.configuredCount : Math.min(this.configuredCount, this.spread.databases)
+  }
+
+  get allowsCrossing(): boolean {
+    return this.hasCommits && this.spreadTransactions !== 'refuse'
   }
 
   /** `now`: Unix ms. */

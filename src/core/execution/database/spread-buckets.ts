@@ -8,21 +8,22 @@ import {parseSafeInteger} from '../../../base/numbers.ts'
 import {ERR_RECEIPT_KEY, isReceiptKey} from '../../../base/receipt-key.ts'
 import {SPREAD_TAG, ownerOf, type Spread} from '../../../base/spread.ts'
 import * as rules from '../../../protocol/spread-rules.ts'
-import {IS_READ_ONLY, MAY_REPLICATE, RUNS_SCRIPT, USES_DATABASE, type Command} from '../command/command.ts'
+import {IS_READ_ONLY, MAY_REPLICATE, RUNS_SCRIPT, USES_DATABASE, FORMS_KEYS, type Command} from '../command/command.ts'
 import {bothBuckets, bucketOfKeys} from './key-buckets.ts'
 import {reachOf} from '../command/database-indexes.ts'
 import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand, type Session} from '../session/session.ts'
 import {cursorBucket} from './spread-cursor.ts'
 import {triplesProblem} from './json-syntax.ts'
+import {formsOtherKeys} from './sort-patterns.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Databases} from './databases.ts'
 
 /** Scripts without keys run in this bucket, so that they get a receipt like any other write. */
-const KEYLESS_BUCKET = 0
+export const KEYLESS_BUCKET = 0
 
 /**
  * The bucket of a request, whose arity must be valid. With NO_BUCKET the entry node runs the request and queries the
- * masters. With MANY_BUCKETS the request is split or refused.
+ * masters. For MANY_BUCKETS, see crossing.ts.
  */
 export function spreadBucketOf(command: Command, request: Request): number {
   const {fullName, bits, firstKey} = command
@@ -35,10 +36,21 @@ export function spreadBucketOf(command: Command, request: Request): number {
   if (request.tag !== SPREAD_TAG) request.bucket = -1
   const bucket = bucketOfKeys(command, request)
   if (bucket === NO_BUCKET) return (bits & RUNS_SCRIPT) === 0 ? NO_BUCKET : KEYLESS_BUCKET
+  if ((bits & FORMS_KEYS) !== 0 && bucket >= 0 && formsOtherKeys(request, bucket)) return MANY_BUCKETS
   // The handler refuses an MSET or JSON.MSET whose last key lacks its value.
   return bucket === MANY_BUCKETS && isSplit(command) && (argc - 1) % command.keyStep !== 0
     ? firstKeyBucket(command, request)
     : bucket
+}
+
+/**
+ * Like `spreadBucketOf`, for a request outside a transaction or script. A COPY into another database has one key here.
+ */
+export function requestBucketOf(databases: Databases, command: Command, request: Request): number {
+  const bucket = spreadBucketOf(command, request)
+  if (bucket !== MANY_BUCKETS || command.fullName !== 'copy') return bucket
+  const target = reachOf(command, request, databases.count).at(-1)
+  return target === undefined || databases.of(target).isSpread ? bucket : firstKeyBucket(command, request)
 }
 
 export function firstKeyBucket(command: Command, request: Request): number {
@@ -70,8 +82,10 @@ export function keysRefusal(spread: Spread | null, command: Command, request: Re
   return null
 }
 
+export type Transaction = Pick<Session, 'queue' | 'watchedBucket'>
+
 /** The one bucket of a transaction's commands and watched keys, or MANY_BUCKETS. */
-export function transactionBucketOf({queue, watchedBucket}: Pick<Session, 'queue' | 'watchedBucket'>): number {
+export function transactionBucketOf({queue, watchedBucket}: Transaction): number {
   const bucket = queue.reduce((all, queued) => bothBuckets(all, queuedBucket(queued)), watchedBucket)
   return bucket === NO_BUCKET ? KEYLESS_BUCKET : bucket
 }
@@ -82,25 +96,43 @@ export function queuedBucket({command, request}: QueuedCommand): number {
   return (command.bits & RUNS_SCRIPT) === 0 ? spreadBucketOf(command, request) : bucketOfKeys(command, request)
 }
 
+/** Why `databases` refuses a request over several buckets. */
+export function crossingError({hasCommits, allowsCrossing}: Databases): string {
+  return allowsCrossing ? rules.ERR_CROSSES : hasCommits ? rules.ERR_CROSSING_REFUSED : rules.ERR_CROSSING_TOO_NEW
+}
+
+/** False for the few commands that cannot be part of a transaction over several buckets. */
+export function mayCross(databases: Databases, {command, request}: QueuedCommand): boolean {
+  const {fullName} = command
+  if (rules.WHOLE_DATABASE_COMMANDS.has(fullName)) return rules.HOLDS_ALL_BUCKETS.has(fullName)
+  if (fullName === 'migrate' || fullName.startsWith('kv')) return false
+  return reachOf(command, request, databases.count).every((index) => databases.of(index).isSpread)
+}
+
 /**
- * Returns why the spread database refuses this transaction, or null. A transaction over several buckets that is not
- * refused is split.
+ * Returns why the spread database refuses this transaction, or null. Only an entry node can split a transaction, or
+ * drive one over several buckets.
  */
-export function transactionRefusal(
-  {spread, spreadTransactions}: Databases,
-  transaction: Pick<Session, 'queue' | 'watchedBucket'>,
-): string | null {
-  const {queue, watchedBucket} = transaction
-  for (const {command, request} of queue) {
-    if (rules.WHOLE_DATABASE_COMMANDS.has(command.fullName)) return rules.needsAllBuckets(command.fullName)
-    const refusal = (command.bits & USES_DATABASE) === 0 ? null : keysRefusal(spread, command, request)
+export function transactionRefusal(databases: Databases, transaction: Transaction, isOnEntry = true): string | null {
+  const {queue} = transaction
+  const allowsCrossing = isOnEntry && databases.allowsCrossing
+  for (const queued of queue) {
+    const {command, request} = queued
+    if (rules.WHOLE_DATABASE_COMMANDS.has(command.fullName) && !(allowsCrossing && mayCross(databases, queued)))
+      return rules.needsAllBuckets(command.fullName)
+    const refusal = (command.bits & USES_DATABASE) === 0 ? null : keysRefusal(databases.spread, command, request)
     if (refusal !== null) return refusal
   }
   if (transactionBucketOf(transaction) !== MANY_BUCKETS) return null
-  if (watchedBucket !== NO_BUCKET || !queue.every(mayBeSplit)) return rules.ERR_CROSSES
-  if (queue.reduce((sum, {request}) => sum + request.argc, 0) > rules.SPLIT_ARGUMENTS_MAX)
-    return rules.ERR_TOO_MANY_ARGUMENTS
-  return spreadTransactions === 'split' ? null : rules.ERR_TRANSACTION_CROSSES
+  if (allowsCrossing && queue.every((queued) => mayCross(databases, queued))) return null
+  if (!isOnEntry || databases.spreadTransactions !== 'split') return crossingError(databases)
+  return isSplittable(transaction) ? null : crossingError(databases)
+}
+
+/** True if `spread-transactions split` splits this transaction over several buckets. */
+export function isSplittable({queue, watchedBucket}: Transaction): boolean {
+  if (watchedBucket !== NO_BUCKET || !queue.every(mayBeSplit)) return false
+  return queue.reduce((sum, {request}) => sum + request.argc, 0) <= rules.SPLIT_ARGUMENTS_MAX
 }
 
 /**
@@ -110,20 +142,22 @@ export function transactionRefusal(
 function mayBeSplit(queued: QueuedCommand): boolean {
   const {command, request} = queued
   const {bits, fullName} = command
+  if (rules.WHOLE_DATABASE_COMMANDS.has(fullName)) return false
   if ((bits & USES_DATABASE) === 0)
     return (bits & (MAY_REPLICATE | IS_READ_ONLY)) !== 0 || /^(ping|echo|time)$/.test(fullName)
   return reachOf(command, request, Infinity).length === 0 && (queuedBucket(queued) !== MANY_BUCKETS || isSplit(command))
 }
 
-/** Returns why a request outside a transaction is refused, or null. `bucket` is the result of `spreadBucketOf`. */
+/** Like `transactionRefusal`, for any other request. `bucket` is the result of `spreadBucketOf`. */
 export function requestRefusal(
-  spread: Spread | null,
-  command: Command,
-  request: Request,
+  databases: Databases,
+  queued: QueuedCommand,
   bucket: number,
+  isOnEntry = true,
 ): string | null {
-  const refusal = keysRefusal(spread, command, request)
+  const {command, request} = queued
+  const refusal = keysRefusal(databases.spread, command, request)
   if (refusal !== null || bucket !== MANY_BUCKETS) return refusal
-  if (!isSplit(command)) return rules.ERR_CROSSES
-  return command.fullName === 'json.mset' ? triplesProblem(request) : null
+  if (isSplit(command)) return command.fullName === 'json.mset' ? triplesProblem(request) : null
+  return isOnEntry && databases.allowsCrossing && mayCross(databases, queued) ? null : crossingError(databases)
 }

@@ -48,7 +48,9 @@ export function beginHold(c: Context, buckets: Iterable<number>, start: number, 
   c.engine.host.requestWork()
 }
 
-class Hold implements Holder {
+export class Hold implements Holder, Job {
+  readonly delaysHandoff = true
+  readonly hasChangesInPlace = true
   readonly bucket = -1
   readonly isReadOnly = false
   readonly buckets = new Set<number>()
@@ -56,7 +58,7 @@ class Hold implements Holder {
   refusal: string | null = null
   readonly #c: Context
   readonly #rest: Rest | null
-  readonly #records: UncommittedRecords
+  readonly records: UncommittedRecords
   readonly #reply: LongReply
   /** Null unless the request leaves a receipt. */
   readonly #batch: RunningBatch | null
@@ -74,9 +76,9 @@ class Hold implements Holder {
     this.#reply = new LongReply(out.proto)
     this.#reply.out.rawRange(out.buf, start, out.pos - start)
     this.#c = Object.assign(new Context(engine, engine.effects), {session, now, command, pending, out: this.#reply.out})
-    this.#records = new UncommittedRecords(engine.effects)
-    if (rest !== null) this.#records.takeOpenGroup()
-    for (const bucket of this.#records.buckets) this.take(bucket)
+    this.records = new UncommittedRecords(engine.effects)
+    if (rest !== null) this.records.takeOpenGroup()
+    for (const bucket of this.records.buckets) this.take(bucket)
   }
 
   get isIdle(): boolean {
@@ -88,7 +90,7 @@ class Hold implements Holder {
     if (this.buckets.has(bucket)) return
     this.buckets.add(bucket)
     parking.give(bucket, this)
-    if (roles.isServing(bucket)) this.#records.add(bucket)
+    if (roles.isServing(bucket)) this.records.add(bucket)
   }
 
   refuseWith(error: string | null): void {
@@ -102,7 +104,7 @@ class Hold implements Holder {
     const {tags} = databases
     const {usedBytes} = keyspace.memory
     parking.stepping = this
-    effects.uncommitted = this.#records
+    effects.uncommitted = this.records
     databases.tags = this.#tags
     effects.beginGroup()
     let left: number
@@ -117,8 +119,8 @@ class Hold implements Holder {
     }
     effects.endGroup()
     this.#setGrowth(this.isDone ? 0 : this.#grownBytes + keyspace.memory.usedBytes - usedBytes)
-    if (this.isDone) this.#records.end()
-    else this.#records.setAside()
+    if (this.isDone) this.records.end()
+    else this.records.setAside()
     return left
   }
 
@@ -126,7 +128,7 @@ class Hold implements Holder {
   #breakOff(): void {
     const c = this.#c
     this.isDone = true
-    this.#records.drop()
+    this.records.drop()
     this.#setGrowth(0)
     c.pending?.breakOff?.()
     this.#rest?.end(c)
@@ -155,9 +157,9 @@ class Hold implements Holder {
     return Math.min(left, budget)
   }
 
-  /** True if the hold was abandoned and leaves no change, so that its request can be redirected. */
+  /** True if the hold leaves no change, and its request must run elsewhere. */
   get #isSentOn(): boolean {
-    return this.#isAbandoned && (this.#rest?.isReadOnly ?? true)
+    return this.#c.session.strayed !== null || (this.#isAbandoned && (this.#rest?.isReadOnly ?? true))
   }
 
   #stepJob(job: Job, budget: number): number {
@@ -193,7 +195,7 @@ class Hold implements Holder {
     const c = this.#c
     const {session, engine} = c
     this.#reply.begin(() => undefined)
-    if (this.#batch !== null && !this.#isSentOn && this.#records.has(this.#batch.bucket))
+    if (this.#batch !== null && !this.#isSentOn && this.records.has(this.#batch.bucket))
       this.#batch.record(this.pieces())
     this.#batch?.release()
     this.#rest?.end(c)

@@ -10,7 +10,7 @@ import {disabledError} from '../acl/restrictions.ts'
 import {ERR_SCRIPT_CROSSES, WHOLE_DATABASE_COMMANDS, needsAllBuckets} from '../../../protocol/spread-rules.ts'
 import {bucketOfKeys, namesReceipt} from '../database/key-buckets.ts'
 import {fenceError, hasFence} from '../admission/fences.ts'
-import {keysRefusal, spreadBucketOf} from '../database/spread-buckets.ts'
+import {keysRefusal, spreadBucketOf, mayCross} from '../database/spread-buckets.ts'
 import {writeRefusal} from '../admission/redirects.ts'
 import {
   IS_DENY_OOM,
@@ -22,17 +22,20 @@ import {
   CROSSES_DATABASES,
 } from '../command/command.ts'
 import {Context, ERR_OUT_OF_MEMORY} from '../context.ts'
-import {MANY_BUCKETS, NO_BUCKET, isPoller} from '../session/session.ts'
+import {MANY_BUCKETS, NO_BUCKET, isPoller, type QueuedCommand, type Session} from '../session/session.ts'
 import {UndoLog} from '../../storage/changes/undo-log.ts'
 import {tagKeys} from '../command/tagging.ts'
 import {ERR_NO_CLUSTER, type Database} from '../database/databases.ts'
 import {NOT_ALL_HERE, isOnlyHere} from '../database/reach.ts'
-import {reachOf, NO_DATABASE} from '../command/database-indexes.ts'
+import {reachOf, NO_DATABASE, indexAt} from '../command/database-indexes.ts'
 import {ERR_RECEIPT_KEY} from '../../../base/receipt-key.ts'
+import {scriptName} from '../database/strays.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {CallServer} from '../script/lua-calls.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandPort} from '../context.ts'
+import type {CallMemo} from '../script/call-memo.ts'
+import type {Program} from '../script/program.ts'
 
 const ERR_OTHER_BUCKET = 'ERR Script attempted to access keys that do not hash to the same slot'
 const ERR_OTHER_DATABASE = `ERR a script ${NOT_ALL_HERE}`
@@ -50,6 +53,20 @@ export class BucketHeld extends Error {
     this.bucket = bucket
   }
 }
+
+/** Thrown when a script of the spread database needs another bucket, and may run again over several. */
+export class Crossed extends Error {
+  override readonly name = 'Crossed'
+}
+
+/** Leaves a script that has thrown Crossed, and is undone, to routing. */
+export function noteStray({databases}: CommandPort, session: Session, script: QueuedCommand): void {
+  session.strayed = script
+  databases.strays.add(scriptName(script))
+}
+
+/** The first key among the arguments of EVAL and its like. */
+export const FIRST_KEY = 3
 
 /** Thrown when a script accesses a fenced key. The script is undone, and fails with this message. */
 export class KeyFenced extends Error {
@@ -86,6 +103,8 @@ export class Calls implements CallServer {
   #count = 0
   #hitsBefore = 0
   #missesBefore = 0
+  /** Set for a script over several buckets, whose commands are not run here. */
+  #memo: CallMemo | null = null
   #mayWrite = false
   #isFull = false
   #hasWritten = false
@@ -120,6 +139,7 @@ export class Calls implements CallServer {
     this.context.session = session
     this.context.now = now
     this.bucket = bucket === NO_BUCKET ? session.transactionBucket : bucket
+    this.#memo = null
     this.#hasWritten = false
     this.#mayWrite = mayWrite
     this.#isFull = isFull
@@ -129,6 +149,12 @@ export class Calls implements CallServer {
     this.#count = 0
     this.#hitsBefore = stats.keyspaceHits
     this.#missesBefore = stats.keyspaceMisses
+  }
+
+  /** Like `prepare`. The memo answers each command that passes the checks, or stops the script. */
+  prepareAcross(c: Context, {flags}: Program, memo: CallMemo): void {
+    this.prepare(c, {mayWrite: flags.mayWrite && (c.command.bits & IS_READ_ONLY) === 0, isFull: false})
+    this.#memo = memo
   }
 
   /** Lets a long script that has been undone begin again. Call it while the script is suspended. */
@@ -186,6 +212,7 @@ export class Calls implements CallServer {
       context.fail(refusal)
       return out.buf
     }
+    if (this.#memo !== null) return this.#memo.answer(command!, request, proto)
     // The session keeps its client's protocol, in which the client gets invalidations and messages.
     out.proto = proto
     this.#engine.runInScript(context, command!)
@@ -216,6 +243,7 @@ export class Calls implements CallServer {
     if (denied !== null) return `ERR ACL failure in script: ${denied}`
     if (!this.#mayWrite && (bits & (IS_WRITE | MAY_REPLICATE)) !== 0)
       return 'ERR Write commands are not allowed from read-only scripts.'
+    if (this.#memo !== null) return this.#enterAcross(command)
     if (this.#callerDatabase !== NO_DATABASE) return this.#enterDatabase(command)
     const fenced = hasFence(this.#engine)
       ? fenceError(this.#engine, NO_DATABASE, {command, request: this.context.request})
@@ -255,15 +283,35 @@ export class Calls implements CallServer {
     const c = this.context
     const {fullName, bits} = command
     const {databases} = this.#engine
-    if (WHOLE_DATABASE_COMMANDS.has(fullName)) return this.#stray(needsAllBuckets(fullName))
+    if (WHOLE_DATABASE_COMMANDS.has(fullName)) return this.#cross(needsAllBuckets(fullName))
     if (c.database !== this.#home || reachOf(command, c.request, databases.count).length > 0)
       return this.#stray(ERR_OTHER_DATABASE)
     const refusal = keysRefusal(databases.spread, command, c.request)
     if (refusal !== null) return this.#stray(refusal)
     const bucket = spreadBucketOf(command, c.request)
-    if (bucket !== NO_BUCKET && bucket !== this.bucket) return this.#stray(ERR_SCRIPT_CROSSES)
+    if (bucket !== NO_BUCKET && bucket !== this.bucket) return this.#cross(ERR_SCRIPT_CROSSES)
     c.bucket = this.bucket
     return (bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
+  }
+
+  /** Has the script run again over several buckets. If that is not possible, it fails with this error. */
+  #cross(error: string): string {
+    const isAlone = !this.#wasInTransaction && this.#home!.isSpread
+    if (isAlone && this.#engine.databases.allowsCrossing) throw new Crossed()
+    return this.#stray(error)
+  }
+
+  #enterAcross(command: Command): string | null {
+    const {request} = this.context
+    const {databases} = this.#engine
+    const {fullName, bits, spec} = command
+    if (spec.group === 'cluster') return ERR_NO_CLUSTER
+    const index = fullName === 'select' ? indexAt(request, 1, databases.count) : -1
+    if (index >= 0 && !databases.of(index).isSpread) return this.#stray(ERR_OTHER_DATABASE)
+    if (!mayCross(databases, {command, request}))
+      return this.#stray(WHOLE_DATABASE_COMMANDS.has(fullName) ? needsAllBuckets(fullName) : ERR_OTHER_DATABASE)
+    const refusal = (bits & USES_DATABASE) === 0 ? null : keysRefusal(databases.spread, command, request)
+    return refusal === null ? null : this.#stray(refusal)
   }
 
   /** Admits a command that may use databases other than the one that the script began in. Returns an error, or null. */

@@ -8,20 +8,23 @@
  */
 import {SCRIPT_CHANGES_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX} from '../../../constants.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
-import {Request} from '../../../resp/request.ts'
+import {Request, copyRequest} from '../../../resp/request.ts'
 import {clientText} from '../../cluster/events/wording.ts'
 import {UncommittedMessages} from '../pubsub/pubsub.ts'
 import {asSent} from '../stats/monitor.ts'
 import {shownArguments} from '../stats/slowlog.ts'
-import {BucketHeld, Calls, ERR_KEYS_IN_USE, KeyFenced} from './calls.ts'
+import {BucketHeld, Calls, ERR_KEYS_IN_USE, KeyFenced, Crossed, FIRST_KEY, noteStray} from './calls.ts'
 import * as talk from '../script/thread-talk.ts'
+import {assert} from '../../../base/assert.ts'
+import {Hold} from '../running/hold.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandPort, Context} from '../context.ts'
-import type {Holder, Job} from '../waiting/parking.ts'
+import type {Job} from '../waiting/parking.ts'
 import type {Rights} from './calls.ts'
 import type {Program} from '../script/program.ts'
 import type {RunningScript} from '../script/running-scripts.ts'
 import type {Message, ScriptThread} from '../script-threads.ts'
+import type {QueuedCommand} from '../session/session.ts'
 
 /** The budget cost of one message from the thread. Every BYTES_PER_NODE bytes cost one more unit. */
 const MESSAGE_COST = 10
@@ -31,14 +34,40 @@ const WAIT_COST = 100
 const MB = 2 ** 20
 
 export const OUT_OF_MEMORY = `ERR not enough memory: a script may take ${SCRIPT_MEMORY_BYTES_MAX / MB} MB. It was killed`
-const KEEPER_FULL = `ERR not enough memory: a function and the variables of all libraries may take ${SCRIPT_MEMORY_BYTES_MAX / MB} MB, and FUNCTION LOAD REPLACE frees those of a library. It was killed`
+export const KEEPER_FULL = `ERR not enough memory: a function and the variables of all libraries may take ${SCRIPT_MEMORY_BYTES_MAX / MB} MB, and FUNCTION LOAD REPLACE frees those of a library. It was killed`
 const TOO_MUCH = `ERR not enough memory: the changes of a script may take ${SCRIPT_CHANGES_BYTES_MAX / MB} MB. It was killed`
-const NO_THREAD = 'TRYAGAIN the system allows no further thread, which a long script needs. The script was killed'
+export const NO_THREAD =
+  'TRYAGAIN the system allows no further thread, which a long script needs. The script was killed'
 const LOST_BUCKET = 'ERR the node has lost the bucket of the script. It was killed'
 
 /** The error of a script that was stopped for this reason. */
 export function killedError(reason: string, name: string): string {
   return `${reason}, and nothing of it was applied. script: ${name}`
+}
+
+/** The script's request, shortened as in SLOWLOG. */
+export function shownCommand({engine, request}: Context): string[] {
+  return shownArguments(asSent(engine.table, request)).map((bytes) => bytes.toString('latin1'))
+}
+
+/** The body of START, for the script of this context's request. */
+export function startMessage(c: Context, program: Program, keyCount: number, endsAtStray: boolean): Buffer {
+  const seed = Math.floor(c.engine.chance() * 2 ** 32)
+  const library = program.library && {...program.library, retired: [...c.engine.scripting.libraries.retired]}
+  const start = {name: program.name, library, keyCount, seed, proto: c.session.proto, endsAtStray}
+  return talk.packStart(start, program.source, c.request, FIRST_KEY, c.tagBytes)
+}
+
+/** Answers a message of the thread that is neither a command nor its last one. */
+export function answerAside({host, stats}: CommandPort, thread: ScriptThread, message: Message, calls: Calls): void {
+  const {kind, bytes, length} = message
+  if (kind === talk.CHECK) {
+    const isPermitted = calls.isPermitted(talk.unpackRequest(message))
+    return thread.send(talk.VERDICT, isPermitted === null ? [] : [Buffer.of(Number(isPermitted))])
+  }
+  if (kind === talk.COUNT_ERROR) stats.countError(bytes.toString('latin1', 0, length))
+  if (kind === talk.LOG) host.log(...(JSON.parse(bytes.toString('utf8', 0, length)) as Parameters<typeof host.log>))
+  thread.send(talk.GO_ON, [])
 }
 
 export class LongScript implements Job, RunningScript {
@@ -62,8 +91,11 @@ export class LongScript implements Job, RunningScript {
   /** The function is being undone, and then begins again in the keeper thread. */
   #isMoving = false
   readonly #request = new Request()
+  /** The script's own request, if it may have to run again over several buckets. */
+  readonly #whole: QueuedCommand | null
+  #hasCrossed = false
   #start: Buffer | null
-  #holder: Holder | null = null
+  #holder: Hold | null = null
   #thread: ScriptThread | null = null
   #dropRecords: (() => void) | null = null
   /** How many bytes the script has added to the keyspace. */
@@ -73,12 +105,11 @@ export class LongScript implements Job, RunningScript {
   /** The script's reply. Once it is set, the script has ended or is being undone. */
   #reply: Buffer | null = null
 
-  constructor(c: Context, program: Program, firstKey: number, keyCount: number, rights: Rights) {
-    const {name, isFunction, source} = program
-    const seed = Math.floor(c.engine.chance() * 2 ** 32)
+  constructor(c: Context, program: Program, keyCount: number, rights: Rights) {
+    const {name, isFunction} = program
     this.name = name
     this.isFunction = isFunction
-    this.command = shownArguments(asSent(c.engine.table, c.request)).map((bytes) => bytes.toString('latin1'))
+    this.command = shownCommand(c)
     this.by = clientText(c.session)
     // Not `c.now`, which is frozen during a transaction.
     this.startedAt = c.effects.time
@@ -89,9 +120,8 @@ export class LongScript implements Job, RunningScript {
     this.#command = c.command
     this.#calls = new Calls(c.engine, true)
     this.#calls.prepare(c, rights)
-    const library = program.library && {...program.library, retired: [...libraries.retired]}
-    const start = {name, library, keyCount, seed, proto: c.session.proto, endsAtStray: this.#calls.endsAtStray}
-    this.#start = talk.packStart(start, source, c.request, firstKey, c.tagBytes)
+    this.#start = startMessage(c, program, keyCount, this.#calls.endsAtStray)
+    this.#whole = c.database?.isSpread ? {command: c.command, request: copyRequest(c.request)} : null
   }
 
   get isIdle(): boolean {
@@ -129,8 +159,9 @@ export class LongScript implements Job, RunningScript {
     const {effects, parking, pubsub, keyspace} = this.#engine
     const calls = this.#calls
     const {usedBytes} = keyspace.memory
-    this.#holder = parking.stepping
-    this.#dropRecords ??= effects.uncommitted!.mark()
+    assert(parking.stepping instanceof Hold, 'a long script runs in a hold')
+    const hold = (this.#holder = parking.stepping)
+    this.#dropRecords ??= hold.records.mark()
     calls.resume()
     calls.undo.resume()
     effects.useUndo(calls.undo)
@@ -146,9 +177,10 @@ export class LongScript implements Job, RunningScript {
     }
     if (this.isDone && this.#isMoving) this.#moveToKeeper()
     this.#grownBytes += keyspace.memory.usedBytes - usedBytes
-    const bytes = Math.max(this.#grownBytes, effects.uncommitted!.bytes) + calls.undo.bytes + this.#messages.bytes
+    const bytes = Math.max(this.#grownBytes, hold.records.bytes) + calls.undo.bytes + this.#messages.bytes
     if (bytes > SCRIPT_CHANGES_BYTES_MAX) this.kill(TOO_MUCH)
-    if (this.isDone) this.#holder!.refuseWith(null)
+    if (this.isDone) hold.refuseWith(null)
+    if (this.isDone && this.#hasCrossed) noteStray(this.#engine, calls.context.session, this.#whole!)
     return left
   }
 
@@ -188,20 +220,13 @@ export class LongScript implements Job, RunningScript {
 
   #answer(message: Message): void {
     const {kind, bytes, length} = message
-    const {host, stats} = this.#engine
     if (kind === talk.CALL_2 || kind === talk.CALL_3) return this.#call(message)
     if (kind === talk.OUT_OF_MEMORY) return this.kill(this.#isKept ? KEEPER_FULL : OUT_OF_MEMORY)
     if (kind === talk.CHANGES_LIBRARY) return this.#leaveThread()
     if (kind === talk.NOT_STARTED) return this.kill(NO_THREAD)
     if (kind >= talk.RETURNED)
       return this.#end(kind, length < bytes.length ? Buffer.from(bytes.subarray(0, length)) : bytes)
-    if (kind === talk.CHECK) {
-      const isPermitted = this.#calls.isPermitted(talk.unpackRequest(message, this.#request))
-      return this.#thread!.send(talk.VERDICT, isPermitted === null ? [] : [Buffer.of(Number(isPermitted))])
-    }
-    if (kind === talk.COUNT_ERROR) stats.countError(bytes.toString('latin1', 0, length))
-    if (kind === talk.LOG) host.log(...(JSON.parse(bytes.toString('utf8', 0, length)) as Parameters<typeof host.log>))
-    this.#thread!.send(talk.GO_ON, [])
+    answerAside(this.#engine, this.#thread!, message, this.#calls)
   }
 
   /** The function has tried to change the frozen variables of its library. */
@@ -219,6 +244,8 @@ export class LongScript implements Job, RunningScript {
     try {
       calls.execute(talk.unpackRequest(message, this.#request), message.kind === talk.CALL_2 ? 2 : 3)
     } catch (error) {
+      this.#hasCrossed = error instanceof Crossed
+      if (this.#hasCrossed) return this.#conclude(Buffer.alloc(0), false)
       if (error instanceof KeyFenced) return this.#failWith(error.message)
       if (!(error instanceof BucketHeld)) throw error
       // Wait only while holding neither a bucket nor the keeper. Two holds that waited for each other would deadlock.

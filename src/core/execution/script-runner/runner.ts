@@ -4,7 +4,8 @@
  *
  *   returns                           its writes stay, as one group of records
  *   raises an error                   its writes stay too, as in Redis. Applications rely on that
- *   is killed, or leaves its bucket   its writes are undone, because the script did not choose where it ended
+ *   is killed, or leaves its bucket   its writes are undone, because the script did not choose where it ended. In the
+ *                                     spread database it then runs again over several buckets (crossing-script.ts)
  */
 import {LimitError} from '../../../lua/runtime/budget.ts'
 import {FrozenChange} from '../../../lua/runtime/frozen.ts'
@@ -13,13 +14,15 @@ import {ReplyTooLargeError} from '../../../resp/reply-writer.ts'
 import {parkOrRefuse} from '../admission/admission.ts'
 import {writeRefusal} from '../admission/redirects.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
-import {ERR_OUT_OF_MEMORY} from '../context.ts'
+import {ERR_OUT_OF_MEMORY, ELSEWHERE} from '../context.ts'
 import {beginHold} from '../running/hold.ts'
-import {BucketHeld, Calls, ERR_KEYS_IN_USE, KeyFenced} from './calls.ts'
+import {BucketHeld, Calls, ERR_KEYS_IN_USE, KeyFenced, Crossed, FIRST_KEY, noteStray} from './calls.ts'
 import {Interpreter} from '../script/interpreter.ts'
 import {LongScript, OUT_OF_MEMORY, killedError} from './long-script.ts'
 import {RunningScripts, overTimeLimit} from '../script/running-scripts.ts'
 import {Turns} from './turns.ts'
+import {copyRequest} from '../../../resp/request.ts'
+import {STOPPED, type CallMemo} from '../script/call-memo.ts'
 import type {Changes} from '../../../lua/compiler/changes.ts'
 import type {Table} from '../../../lua/runtime/table.ts'
 import type {LuaFunction} from '../../../lua/runtime/value.ts'
@@ -44,7 +47,7 @@ const STEPS_PER_MS = 500_000
  * takes long to compile large ones at their first call, which the meter cannot interrupt.
  */
 const GENERATOR_SOURCE_BYTES_MAX = 64 * 1024
-const FIRST_KEY = 3
+const ERR_NOT_READ_ONLY = 'ERR Can not execute a script with write flag using *_ro command.'
 
 export class Runner implements ScriptRunner<Context> {
   /** Tests and the simulator lower this limit, so that small scripts also run as long ones. */
@@ -124,15 +127,16 @@ export class Runner implements ScriptRunner<Context> {
 
   /** Runs the script, or starts it in a thread. The first `keyCount` arguments after the key count are keys. */
   run(c: Context, program: Program, keyCount: number): void {
+    const {areDeclared, mayWrite} = program.flags
+    if (areDeclared && mayWrite && (c.command.bits & IS_READ_ONLY) !== 0 && c.database !== null)
+      return c.fail(ERR_NOT_READ_ONLY)
+    if (c.takesProgram !== null) return c.takesProgram(program, keyCount)
     const rights = this.#rightsOf(c, program.flags)
     if (rights === null) return
     const calls = this.#calls
     const {pubsub} = c.engine
     calls.prepare(c, rights)
-    const {source, isFunction} = program
-    if (isFunction && c.engine.scripting.libraries.isKept(program)) return this.#runLong(c, program, keyCount)
-    if (source.length > GENERATOR_SOURCE_BYTES_MAX && !isFunction && source.includes('coroutine'))
-      return this.#runLong(c, program, keyCount)
+    if (this.needsThread(program)) return this.#runLong(c, program, keyCount)
     calls.resume()
     pubsub.hold()
     this.beginBudget(Math.min(this.firstRunMs, this.running.timeLimitMs || Infinity))
@@ -144,6 +148,29 @@ export class Runner implements ScriptRunner<Context> {
       calls.end(false)
       pubsub.release(false)
       if (!this.#failed(c, program, error)) this.#runLong(c, program, keyCount)
+    }
+  }
+
+  needsThread(program: Program): boolean {
+    const {source, isFunction} = program
+    if (isFunction) return this.#engine.scripting.libraries.isKept(program)
+    return source.length > GENERATOR_SOURCE_BYTES_MAX && source.includes('coroutine')
+  }
+
+  replay(c: Context, program: Program, keyCount: number, memo: CallMemo): 'ended' | 'strayed' | 'stopped' | 'long' {
+    const calls = this.#calls
+    calls.prepareAcross(c, program, memo)
+    calls.resume()
+    this.beginBudget(Math.min(this.firstRunMs, this.running.timeLimitMs || Infinity))
+    try {
+      return this.#interpreter.run(c, program, FIRST_KEY, keyCount) ? 'ended' : 'strayed'
+    } catch (error) {
+      if (error === STOPPED) return 'stopped'
+      if (error instanceof LimitError || error instanceof FrozenChange || error instanceof ReplyTooLargeError)
+        return 'long'
+      throw error
+    } finally {
+      calls.suspend()
     }
   }
 
@@ -159,9 +186,7 @@ export class Runner implements ScriptRunner<Context> {
     let refusal =
       refusesCluster && c.database === null ? "ERR Can not run script on cluster, 'no-cluster' flag is set." : null
     if (areDeclared && mayWrite) {
-      refusal ??= isReadOnly
-        ? 'ERR Can not execute a script with write flag using *_ro command.'
-        : writeRefusal(c.engine, c.bucket)
+      refusal ??= isReadOnly ? ERR_NOT_READ_ONLY : writeRefusal(c.engine, c.bucket)
       if (isFull) refusal ??= ERR_OUT_OF_MEMORY
     }
     if (refusal !== null) c.fail(refusal)
@@ -182,6 +207,12 @@ export class Runner implements ScriptRunner<Context> {
       if (refusal !== null) c.fail(refusal)
       return refusal !== null
     }
+    if (error instanceof Crossed) {
+      this.#calls.uncount()
+      noteStray(c.engine, c.session, {command: c.command, request: copyRequest(c.request)})
+      c.verdict = ELSEWHERE
+      return true
+    }
     if (error instanceof KeyFenced) {
       c.fail(error.message)
       return true
@@ -200,7 +231,7 @@ export class Runner implements ScriptRunner<Context> {
   }
 
   #runLong(c: Context, program: Program, keyCount: number): void {
-    const script = new LongScript(c, program, FIRST_KEY, keyCount, this.#rights)
+    const script = new LongScript(c, program, keyCount, this.#rights)
     this.#calls.uncount()
     this.running.add(script)
     c.pending = script

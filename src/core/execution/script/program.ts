@@ -6,6 +6,7 @@ import type {RunningScripts} from './running-scripts.ts'
 import type {ScriptFlags} from './shebang.ts'
 import type {Table} from '../../../lua/runtime/table.ts'
 import type {Session} from '../session/session.ts'
+import type {CallMemo} from './call-memo.ts'
 
 /** One FUNCTION LOAD. A later one has a higher id. */
 export interface LoadedLibrary {
@@ -50,4 +51,7 @@ export interface ScriptRunner<Caller> extends Compiler {
     work(): boolean
   }
   run(caller: Caller, program: Program, keyCount: number): void
+  needsThread(program: Program): boolean
+  /** One run of a script over several buckets (script-runner/crossing-script.ts). */
+  replay(caller: Caller, program: Program, keyCount: number, memo: CallMemo): 'ended' | 'strayed' | 'stopped' | 'long'
 }

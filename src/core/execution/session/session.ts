@@ -158,6 +158,9 @@ export class Session implements Watcher {
   /** True if the session has used a database since its last INFO keyspace, so that the next one must be up to date. */
   hasUsedDatabase = false
 
+  /** A script that was undone because it needs other buckets. Routing takes it from here. */
+  strayed: QueuedCommand | null = null
+
   readonly watched = new Set<string>()
   isDirty = false
   /**

@@ -44,7 +44,7 @@ export function spreadKeysOf({keyspace, databases}: CensusEngine): DatabaseKeys 
  */
 export function countHere(engine: CensusEngine, buckets: readonly number[], listsFilled: boolean): Count {
   const {keyspace, roles, parking} = engine
-  const served = buckets.filter((bucket) => roles.isServing(bucket) && !parking.holderOf(bucket))
+  const served = buckets.filter((bucket) => roles.isServing(bucket) && !parking.isHeldByOther(bucket))
   const spreadKeys = spreadKeysOf(engine)
   const sum: Omit<Census, 'logs'> = {keys: 0, expiring: 0, filled: []}
   for (const bucket of served) {

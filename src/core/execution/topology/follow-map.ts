@@ -41,6 +41,7 @@ interface MapFollower extends Follower {
  */
 export function followMap(engine: MapFollower, map: ClusterMap, self: MemberInfo): void {
   followCatalog(engine, map.catalog)
+  engine.databases.hasCommits = map.level >= LEVEL_10
   engine.effects.packsParts = engine.effects.keyspace.receipts.mayLose = map.level >= LEVEL_OLDEST
   if (map.member(self.id)?.incarnation !== self.incarnation) return engine.search.noteStarting()
   engine.users.follow(map.catalog.users, map.clusterId)

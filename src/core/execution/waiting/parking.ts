@@ -47,6 +47,8 @@ export interface Job {
   readonly locksBucket?: boolean
   /** A search reports its buckets to the gate itself, and does not count against the JOBS_AT_ONCE of other jobs. */
   readonly isSearch?: boolean
+  /** True if `reply` reports the job's buckets to the gate. */
+  readonly gatesItself?: boolean
   readonly isDone: boolean
   /** True while the job waits for other nodes, or rests. It keeps its keys parked, and takes no steps. */
   readonly isIdle?: boolean
@@ -77,14 +79,20 @@ export interface Job {
   answersItself?(): boolean
 }
 
-/** A hold, as seen by the requests that wait for it and by the commands that run in it. */
-export interface Holder extends Job {
+/** A hold or a transaction's branch, as seen by the requests that wait for it and by the commands that run in it. */
+export interface Holder {
+  /** False if the holder ends so soon that a handoff can begin and wait for it. */
+  readonly delaysHandoff: boolean
+  /** True if its buckets may have changes that will be undone. */
+  readonly hasChangesInPlace: boolean
   readonly buckets: ReadonlySet<number>
   /** The error that requests for the hold's buckets get instead of waiting. If null, they wait. */
   readonly refusal: string | null
   refuseWith(error: string | null): void
   /** Adds a bucket to the hold. No other hold may have that bucket. */
   take(bucket: number): void
+  /** Called when the bucket may be changed regardless of the holder. A holder that is a job is cancelled instead. */
+  lose?(bucket: number): void
 }
 
 /** Runs a script's job to its end, or cancels it if `spend` throws. */
@@ -147,6 +155,7 @@ export class Parking {
   #jobs: Running[] = []
   #turn = 0
   readonly #holders = new Map<number, Holder>()
+  readonly #found = new WeakMap<Session, ReadonlySet<Holder>>()
   /** The hold that is taking a step. */
   stepping: Holder | null = null
   /** Injected bug `half-transaction`. */
@@ -190,6 +199,29 @@ export class Parking {
   give(bucket: number, holder: Holder): void {
     this.#holders.set(bucket, holder)
     this.#lock(bucket)
+  }
+
+  /** Ends the hold of one bucket. */
+  release(bucket: number): void {
+    this.#holders.delete(bucket)
+    this.listener.released()
+    this.#unlock(bucket)
+  }
+
+  isHeldByOther(bucket: number): boolean {
+    return (this.#holders.get(bucket) ?? this.stepping) !== this.stepping
+  }
+
+  /**
+   * A bucket for which a read of all buckets must wait, or -1. It waits for the holders that it finds at first, since
+   * one may be a transaction that has been acknowledged. Later ones matter only while they have changes in place.
+   */
+  bucketInWayOf(session: Session): number {
+    const found = this.#found.getOrInsertComputed(session, () => new Set(this.#holders.values()))
+    for (const [bucket, holder] of this.#holders)
+      if (holder !== this.stepping && (holder.hasChangesInPlace || found.has(holder))) return bucket
+    this.#found.delete(session)
+    return -1
   }
 
   /** Some bucket that is not free, or -1. */
@@ -300,7 +332,7 @@ export class Parking {
   }
 
   /** Starts a job in the background, while the session waits for its reply. `keys` is the result of `keysOf`. */
-  start(session: Session, job: Job, keys: readonly number[]): void {
+  start(session: Session | null, job: Job, keys: readonly number[]): void {
     if (job.bucket >= 0) this.#lock(job.bucket)
     const isRecording = this.#meetsLongChange(job) && !this.#recorderOf(job.bucket)
     this.#jobs.push({session, job, keys: new Set(keys), isRecording, isVoid: false})
@@ -319,7 +351,8 @@ export class Parking {
    * later, since the caller may be in the middle of other work.
    */
   abandon(bucket: number): void {
-    const holder = this.#holders.get(bucket)
+    const holder: object | undefined = this.#holders.get(bucket)
+    this.#holders.get(bucket)?.lose?.(bucket)
     for (const running of this.#jobs) {
       if ((running.job.bucket !== bucket && running.job !== holder) || running.isVoid) continue
       running.isVoid = true
@@ -395,7 +428,7 @@ export class Parking {
       if (isVoid) this.listener.sendOn(session, job.bucket)
       else this.#answer(session, job)
     }
-    const held = [...this.#holders].flatMap(([bucket, holder]) => (holder === job ? bucket : []))
+    const held = [...this.#holders].flatMap(([bucket, holder]) => ((holder as object) === job ? bucket : []))
     for (const bucket of held) this.#holders.delete(bucket)
     if (job.bucket >= 0) held.push(job.bucket)
     if (held.length > 0) this.listener.released()

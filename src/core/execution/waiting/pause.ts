@@ -91,6 +91,10 @@ export class Pause {
     return this.#until !== 0
   }
 
+  get holdsReads(): boolean {
+    return this.#until !== 0 && !this.#isForWritesOnly
+  }
+
   get isRefusing(): boolean {
     return this.#isRefusing
   }
@@ -110,7 +114,7 @@ export class Pause {
     }
     if ((bits & MAY_REPLICATE) !== 0 && this.#until !== 0) return WAIT
     const isData = command.firstKey !== 0 || (bits & IS_READ_ONLY) !== 0
-    return isData && this.#until !== 0 && !this.#isForWritesOnly ? WAIT : RUN
+    return isData && this.holdsReads ? WAIT : RUN
   }
 
   #update(): void {

@@ -113,7 +113,7 @@ export class ClientReplies {
   }
 
   get #hasLeftBlocked(): boolean {
-    return this.#isAbandoned && this.#sender.exclusive?.kind === 'blocking'
+    return this.#isAbandoned && this.#connection.router!.isBlocked
   }
 
   /**

@@ -14,9 +14,9 @@ import {isElsewhere} from '../../execution/database/reach.ts'
 import {untagged} from '../../execution/command/tagging.ts'
 import {mayHavePublished, messageCount} from '../waking.ts'
 import {MANY_BUCKETS, NO_BUCKET, REPLY_OFF, REPLY_ON} from '../../execution/session/session.ts'
-import {requestRefusal, spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
+import {requestRefusal, requestBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
 import {notePassed} from '../spread/foretell.ts'
-import {databaseOfTransaction, takeTransaction} from './take-transaction.ts'
+import {databaseOfTransaction, takeTransaction, takeQueue} from './take-transaction.ts'
 import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {PAUSED_NOTICE} from '../../../protocol/proxy-talk.ts'
@@ -40,11 +40,14 @@ import type {PassedPieces} from '../spread/passed-pieces.ts'
 import type {PassedAttempts} from '../sender/passed-attempts.ts'
 import type {SwitchPause} from './switch-pause.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Request} from '../../../resp/request.ts'
+import {copyRequest, type Request} from '../../../resp/request.ts'
+import {crosses, transactionCrosses} from '../../execution/database/crossing.ts'
+import {Crossing, type CrossingDispatch} from '../crossing/crossing.ts'
+import {uncheckedRequest, type CrossingRequest} from '../crossing/task.ts'
 
 const ONE_ROUTE = "a session's unanswered requests all take one route"
 
-export interface ForwarderDispatch extends PutBackDispatch, LaneDispatch, OrderDispatch {
+export interface ForwarderDispatch extends PutBackDispatch, LaneDispatch, OrderDispatch, CrossingDispatch {
   readonly switchPause: SwitchPause
   readonly queues: QueuePool
   readonly listeners: Set<Listening>
@@ -57,10 +60,13 @@ export class Forwarder implements Router, Addressee {
   readonly #engine: ForwardingEngine
   readonly #streams: SessionStreams
   readonly #listening: Listening
-  /** At most one of `#sender`, `#scatter` and `lanes` has unanswered requests. */
+  /** At most one of `#sender`, `#scatter`, `#crossing` and `lanes` has unanswered requests. */
   readonly #sender: BatchSender
   #scatter: Scatter | null = null
+  #crossing: Crossing | null = null
   lanes: LaneSender | null = null
+  /** True if another sender's request is a transaction over several buckets. */
+  #isPassedCrossing = false
   #passedPieces: PassedPieces | null = null
   readonly #order: MessageOrder
   readonly #replies: ClientReplies
@@ -81,7 +87,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   get isWaiting(): boolean {
-    if (this.lanes !== null && this.lanes.isWaiting) return true
+    if (this.lanes?.isWaiting || this.#crossing?.isWaiting) return true
     return this.#sender.unanswered.count > 0 || (this.#scatter !== null && this.#scatter.count > 0)
   }
 
@@ -90,11 +96,16 @@ export class Forwarder implements Router, Addressee {
   }
 
   get isBlocked(): boolean {
-    return this.#sender.exclusive?.kind === 'blocking'
+    return this.#blockedSince !== null
+  }
+
+  get #blockedSince(): number | null {
+    const {exclusive} = this.#sender
+    return exclusive?.kind === 'blocking' ? exclusive.since : (this.#crossing?.blockedSince ?? null)
   }
 
   get isPaused(): boolean {
-    return this.#streams.isPaused
+    return this.#streams.isPaused || this.#crossing?.isPaused === true
   }
 
   /**
@@ -105,7 +116,7 @@ export class Forwarder implements Router, Addressee {
     const {switchPause, sendsBatches, loop} = this.#dispatch
     if (switchPause.has(this.#connection) || this.isPaused) return true
     if (!this.isBlocked) return false
-    return this.#replies.hasBlocked || !sendsBatches || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
+    return this.#replies.hasBlocked || !sendsBatches || loop.now() - this.#blockedSince! > PRESUMED_BLOCKED_MS
   }
 
   get outgoing(): Outgoing {
@@ -116,7 +127,8 @@ export class Forwarder implements Router, Addressee {
    * Makes the next requests part of another sender's batch (batch-receiver.ts), or of none if `attempts` is null.
    * `pieces` is set if that batch is split by bucket. No request may be unanswered.
    */
-  pass(attempts: PassedAttempts | null, pieces: PassedPieces | null = null): void {
+  pass(attempts: PassedAttempts | null, pieces: PassedPieces | null = null, isCrossing = false): void {
+    this.#isPassedCrossing = isCrossing
     this.#passedPieces = pieces
     this.#sender.passed = attempts
   }
@@ -144,7 +156,9 @@ export class Forwarder implements Router, Addressee {
     const {watchesElsewhere} = session
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
-    if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
+    // A script of another sender's batch that has strayed here goes back to that sender.
+    if (verdict === ELSEWHERE)
+      return session.batch !== null && session.strayed !== null ? verdict : this.#begin(request, isExcepted)
     if (verdict === PARKED && session.isPaused && this.#replies.reportsPauses) out.raw(PAUSED_NOTICE)
     if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING)) this.#order.published()
     if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
@@ -176,7 +190,13 @@ export class Forwarder implements Router, Addressee {
       (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
     if (kind === 'blocking') this.#replies.expectPop(putBackOf(lastCommand, request))
     else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
-    const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
+    const bucket = this.#isSpread(session.database)
+      ? requestBucketOf(this.#engine.databases, lastCommand, request)
+      : NO_BUCKET
+    if (this.#crosses({command: lastCommand, request}, bucket)) {
+      const commands = [{command: lastCommand, request: copyRequest(request)}]
+      return this.#cross({commands, isTransaction: false, database: session.database, isExcepted})
+    }
     if (bucket >= 0 && sender.passed === null && !this.#replies.isMuted) {
       this.lanes ??= new LaneSender(this.#dispatch, this.#streams, this)
       if (this.lanes.begin(lastCommand, request, bucket)) return DONE
@@ -188,6 +208,26 @@ export class Forwarder implements Router, Addressee {
     if (kind === 'unrepeatable') sender.unanswered.add(request)
     else this.#add(lastCommand, withNewScript(this.#engine, session, session.database, lastCommand, request))
     return this.#send(session.database, bucket, kind, isExcepted)
+  }
+
+  /** `bucket` is NO_BUCKET unless the database is spread. */
+  #crosses(queued: QueuedCommand, bucket: number): boolean {
+    if (this.#sender.passed !== null) return this.#isPassedCrossing
+    return bucket !== NO_BUCKET && crosses(this.#engine.databases, this.session, queued, bucket)
+  }
+
+  #cross(request: CrossingRequest): number {
+    const crossing = (this.#crossing ??= new Crossing(this.#dispatch, this.#streams, this))
+    this.session.strayed = null
+    crossing.passed = this.#sender.passed
+    crossing.add(request)
+    return DONE
+  }
+
+  takeOver(database: number, requests: readonly Request[]): void {
+    const {table, databases} = this.#engine
+    for (const request of requests)
+      this.#cross(uncheckedRequest(databases, database, {command: table.resolve(request)!, request}))
   }
 
   /**
@@ -221,6 +261,11 @@ export class Forwarder implements Router, Addressee {
     const database = databaseOfTransaction(this.#engine, session)
     const bucket = this.#isSpread(database) ? transactionBucketOf(session) : NO_BUCKET
     this.#sessionChanges = sessionChangesIn(session.queue)
+    const isCrossing =
+      this.#sender.passed === null
+        ? bucket !== NO_BUCKET && transactionCrosses(this.#engine.databases, session)
+        : this.#isPassedCrossing
+    if (isCrossing) return this.#cross({commands: takeQueue(session), isTransaction: true, database, isExcepted})
     const {commands, hasEffect} = takeTransaction(this.#engine, session, database, exec)
     if (bucket === MANY_BUCKETS) {
       this.beginScatter(database, isExcepted).addTransaction(commands)
@@ -245,6 +290,7 @@ export class Forwarder implements Router, Addressee {
 
   #follow(request: Request, out: ReplyWriter): number {
     if (request.argc === 0) return DONE
+    if (this.#crossing?.isWaiting) return this.park()
     if (this.lanes?.isWaiting) {
       const verdict = this.lanes.follow(request, out)
       return verdict === ELSEWHERE ? this.park() : verdict
@@ -281,10 +327,11 @@ export class Forwarder implements Router, Addressee {
   #joinsScatter(command: Command, request: Request): boolean {
     const scatter = this.#scatter!
     if (scatter.isFull || !this.#isSpread(scatter.database) || !command.acceptsArity(request.argc)) return false
-    const bucket = spreadBucketOf(command, request)
+    const {databases} = this.#engine
+    const bucket = requestBucketOf(databases, command, request)
     if (bucket === NO_BUCKET || !scatter.takesNow(command, request, bucket)) return false
-    if (bucket === MANY_BUCKETS && requestRefusal(this.#engine.databases.spread, command, request, bucket) !== null)
-      return false
+    if (bucket === MANY_BUCKETS && requestRefusal(databases, {command, request}, bucket) !== null) return false
+    if (crosses(databases, this.session, {command, request}, bucket)) return false
     if (this.#order.holds(command, request)) return false
     scatter.add(command, request, bucket)
     return true
@@ -292,6 +339,12 @@ export class Forwarder implements Router, Addressee {
 
   /** Forwards a request that was blocked on this node to the bucket's next master. */
   handBack(blocked: BlockedRequest | null): void {
+    const {strayed, database} = this.session
+    if (strayed !== null) {
+      this.#replies.start()
+      this.#cross({commands: [strayed], isTransaction: false, database, isExcepted: false})
+      return this.#connection.complete(() => undefined)
+    }
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     assert(!this.isWaiting, ONE_ROUTE)
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
@@ -309,17 +362,21 @@ export class Forwarder implements Router, Addressee {
    */
   unblock(isError: boolean, onEnded?: () => void): boolean {
     if (!this.isBlocked) return false
-    this.#recall(() => {
-      onEnded?.()
-      this.#sender.answerHere(unblockedReply(this.session.proto, isError), 0)
-    })
+    const reply = unblockedReply(this.session.proto, isError)
+    if (this.#crossing?.isWaiting) this.#crossing.recall(reply, onEnded)
+    else
+      this.#recall(() => {
+        onEnded?.()
+        this.#sender.answerHere(reply, 0)
+      })
     return true
   }
 
   drain(then: () => void): void {
     this.#whenDrained = then
     this.#passedPieces?.release()
-    if (this.isBlocked) this.#recall(then)
+    if (this.isBlocked && this.#crossing?.isWaiting) this.#crossing.recall(null)
+    else if (this.isBlocked) this.#recall(then)
     else if (this.isPaused) this.#dropPaused()
   }
 
@@ -344,7 +401,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   reroute(): void {
-    reroute(this.#engine, this.#sender, this.#needScatter())
+    reroute(this.#engine, this.#sender, this.#needScatter(), (request) => this.#cross(request))
   }
 
   #needScatter(): Scatter {
@@ -409,6 +466,7 @@ export class Forwarder implements Router, Addressee {
     this.#streams.close()
     this.#sender.close()
     this.#scatter?.close()
+    this.#crossing?.close()
     this.lanes?.close()
   }
 }

@@ -1,6 +1,6 @@
 /** Takes a queued transaction out of its session at EXEC, so that the entry node can send it to its master. */
 import {transactionDatabase} from '../../execution/admission/enter-database.ts'
-import {endTransaction} from '../../execution/admission/transaction-queue.ts'
+import {endTransaction, endQueue} from '../../execution/admission/transaction-queue.ts'
 import {MAY_REPLICATE, mayWrite} from '../../execution/command/command.ts'
 import {notePassed} from '../spread/foretell.ts'
 import {withNewScripts} from '../spread/new-scripts.ts'
@@ -30,4 +30,12 @@ export function takeTransaction(
     commands: withNewScripts(engine, session, database, queue),
     hasEffect: queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0),
   }
+}
+
+/** Like `takeTransaction`, for one over several buckets. The session keeps its watches until that has ended. */
+export function takeQueue(session: Session): readonly QueuedCommand[] {
+  const {queue, tracking} = session
+  endQueue(session)
+  if (tracking !== null) tracking.isExcepted = false
+  return queue
 }

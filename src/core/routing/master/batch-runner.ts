@@ -176,8 +176,9 @@ export class BatchRunner implements RunningBatch {
     const start = out.pos
     this.#position = this.#next
     this.#isLogged = false
-    let verdict = this.#isSplit ? DONE : this.#admit(command, out)
+    let verdict = this.#isSplit ? DONE : this.#admit(command, request.len[0] === 0, out)
     if (verdict === RUNS) verdict = this.#runNamed(request, out)
+    if (verdict === ELSEWHERE) this.isUnserved ||= session.strayed !== null
     if (verdict === DONE) this.#logReply(out, start, false)
     if (verdict === DONE || verdict === WAITING) this.#next++
     if (verdict === WAITING) this.#waits()
@@ -205,15 +206,16 @@ export class BatchRunner implements RunningBatch {
     if (this.isWrite && this.#engine.blocking.has(this.#session)) this.#becomeUnfinished('blocked')
   }
 
-  /** Returns RUNS if the request should run now, or else its verdict. */
-  #admit(command: Command | null, out: ReplyWriter): number {
+  /** Returns RUNS if the request should run now, or else its verdict. `isDecision`: it is CONTROL_DECIDE. */
+  #admit(command: Command | null, isDecision: boolean, out: ReplyWriter): number {
     const header = this.#header
     const {cluster, roles, parking, databases, eviction, pause} = this.#engine
     if (cluster !== null && cluster.appliedIndex < header.stamp && !roles.isCutOff) return this.#retrySoon()
     if (isElsewhere(roles, this.bucket)) return ELSEWHERE
     // This node is about to exit. Hand back, because a refused script would look like the script's own error.
     if (pause.isRefusing && isOutside(header.session)) return ELSEWHERE
-    if (parking.isParked(this.bucket)) {
+    // A handoff waits for the transaction that holds the bucket, so the decision must not wait for the handoff.
+    if (parking.isParked(this.bucket) && !(isDecision && parking.holderOf(this.bucket))) {
       parking.wait(this.#session, this.bucket)
       return PARKED
     }
@@ -221,12 +223,12 @@ export class BatchRunner implements RunningBatch {
     const verdict = this.#retrySession === null ? this.#lookUp(out) : RUNS
     if (verdict !== RUNS) return verdict
     const position = this.#position
-    const isWrite = command !== null && position < header.writeEnd && (this.#session.inTransaction || mayWrite(command))
+    const isChange = isDecision || this.#session.inTransaction || (command !== null && mayWrite(command))
+    const isWrite = isChange && position < header.writeEnd
     if (position < this.#recordedEnd && (isWrite || !cluster?.map.injectedBugs.has('forward-rereads')))
       return this.#repeatReply(out)
     this.isUnserved = header.isRecalled || databases.of(header.database).tag !== header.tag
     if (this.isUnserved) return ELSEWHERE
-    const isChange = this.#session.inTransaction || (command !== null && mayWrite(command))
     if (conversionVerdict(databases, header.tag, isChange, this.#engine.now) === 'waits') return ELSEWHERE
     if (position < this.#spentEnd) return this.#refuse(out, isWrite ? ERR_SPENT : ERR_OUTCOME_UNKNOWN)
     if (isWrite && this.#keptBytes > KEPT_BYTES_MAX) return this.#split(out)
@@ -319,6 +321,13 @@ export class BatchRunner implements RunningBatch {
 
   #endTransaction(): void {
     if (this.#session.inTransaction) endTransaction({session: this.#session, effects: this.#engine.effects})
+  }
+
+  /** The rest of the attempt neither runs nor gets a reply. */
+  dropRest(): void {
+    this.#isSplit = true
+    // The request that was handed back has not taken its position.
+    if (this.#next === this.#position) this.#next++
   }
 
   #split(out: ReplyWriter): number {

@@ -11,7 +11,7 @@ import {BatchRunner, type BatchSource} from './batch-runner.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../execution/context.ts'
 import {untagged} from '../../execution/command/tagging.ts'
 import {mayHavePublished, messageCount} from '../waking.ts'
-import {REPLY_ON} from '../../execution/session/session.ts'
+import {REPLY_ON, type QueuedCommand} from '../../execution/session/session.ts'
 import {endWatches} from '../../execution/admission/transaction-queue.ts'
 import {
   CONTROL_BATCH,
@@ -30,10 +30,14 @@ import {
   noteOf,
   writeNote,
   writeRequest,
+  NOTE_STRAYED,
 } from '../stream-protocol.ts'
 import {TUNNEL_SESSION_BYTES} from '../../../tunnel/limits.ts'
 import {LaneRunner} from './lane-runner.ts'
 import {CONTROL_LANE} from '../../../tunnel/lane-header.ts'
+import {scriptName} from '../../execution/database/strays.ts'
+import {CONTROL_DECIDE} from '../branch-protocol.ts'
+import {BranchRunner} from './branch-runner.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from '../host.ts'
@@ -56,6 +60,8 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly #unfinished: Map<string, BatchRunner>
   /** Null until the stream is used as a lane. */
   #lane: LaneRunner | null = null
+  /** Null until the session takes part in a transaction over several buckets. */
+  #branch: BranchRunner | null = null
   /** The user's name, kept apart from the session so that receipts are still found after the user is deleted. */
   #user = DEFAULT_USER
   /** True while the next request waits until the earlier replies have been sent. */
@@ -92,10 +98,12 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     // This node may have heard of the user later than the entry node.
     if (session.user === this.#engine.users.nobody) this.#findUser()
     const isOnLane = this.#lane !== null && this.#lane.takesNext()
-    if (request.len[0] === 0 && request.argc === 3) return this.#control(request)
+    if (request.len[0] === 0 && request.argc >= 3 && kindOf(request) !== CONTROL_DECIDE)
+      return this.#control(request, out)
     this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
     if (this.#isThrottled) return PARKED
     if (isOnLane) return this.#lane!.execute(request, out)
+    if (this.#branch?.isOpen) return this.#branch.execute(request, out)
     if (this.#isStarting || this.#isRecalled) {
       this.#writeLast(out, NOTE_HANDED_BACK)
       return DONE
@@ -134,7 +142,13 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   }
 
   run(request: Request, out: ReplyWriter): number {
-    return this.#engine.execute(this.#session, request, out)
+    return request.len[0] === 0
+      ? this.#needBranch().execute(request, out)
+      : this.#engine.execute(this.#session, request, out)
+  }
+
+  #needBranch(): BranchRunner {
+    return (this.#branch ??= new BranchRunner(this.#engine, this.#connection))
   }
 
   superseded(): void {
@@ -195,15 +209,24 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   }
 
   #writeLast(out: ReplyWriter, kind: number): void {
+    if (this.#session.strayed !== null) return this.#reportStray(out, this.#session.strayed)
     const {batch} = this.#session
     const promotedAt = batch && this.#engine.cluster?.master.promotedAt[batch.bucket]
     writeNote(out, kind, () => promotedAt && out.raw(Buffer.from(String(promotedAt))))
     this.#session.closesAfterReply = true
   }
 
-  #control(request: Request): number {
+  /** The stream stays open, because closing it would end the session's watches and empty its client's cache. */
+  #reportStray(out: ReplyWriter, script: QueuedCommand): void {
+    writeNote(out, NOTE_STRAYED, () => out.raw(Buffer.from(scriptName(script), 'latin1')))
+    this.#session.strayed = null
+    this.#session.closesAfterReply = this.#session.batch === null
+    this.#batches.dropRest()
+  }
+
+  #control(request: Request, out: ReplyWriter): number {
     const {buf, off, len} = request
-    const kind = String.fromCharCode(buf[off[1]!]!)
+    const kind = kindOf(request)
     if (kind === CONTROL_LANE) {
       this.#batches.end()
       this.#lane ??= new LaneRunner(this.#dispatch, this.#connection, this.#unfinished, 'node')
@@ -215,10 +238,13 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
       else if (len[2] !== 0) this.#stream.destroy()
     } else if (kind === CONTROL_POSITION) this.#batches.skipTo(parseSafeInteger(buf, off[2]!, len[2]!))
     else if (kind === CONTROL_UNWATCH) endWatches({session: this.#session, effects: this.#engine.effects})
-    else {
-      const state = kind === CONTROL_STATE ? parseState(buf.toString('utf8', off[2], off[2]! + len[2]!)) : null
+    else if (kind === CONTROL_STATE) {
+      const state = parseState(buf.toString('utf8', off[2], off[2]! + len[2]!))
       if (state === null) this.#stream.destroy()
       else this.#adopt(state)
+    } else {
+      this.#batches.end()
+      return this.#needBranch().execute(request, out)
     }
     return DONE
   }
@@ -252,6 +278,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   }
 
   recalled(): void {
+    this.#branch?.recalled()
     this.#engine.blocking.handBack(this.#session)
     this.#isRecalled = this.#session.isPaused
     if (this.#isRecalled) this.#connection.wake()
@@ -263,6 +290,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
 
   closed(): void {
     this.#batches.disconnect()
+    this.#branch?.closed()
     this.#connection.onClose()
   }
 
@@ -273,6 +301,10 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   close(): void {
     this.#stream.destroy()
   }
+}
+
+function kindOf({buf, off}: Request): string {
+  return String.fromCharCode(buf[off[1]!]!)
 }
 
 function parseState(text: string): SessionState | null {

@@ -15,6 +15,9 @@ import {
   NOTE_TRANSACTION,
   controlRequest,
   readNote,
+  NOTE_WAKE,
+  NOTE_WOUNDED,
+  NOTE_STRAYED,
 } from '../stream-protocol.ts'
 import {ReplySplitter} from '../../../tunnel/reply-splitter.ts'
 import type {Session} from '../../execution/session/session.ts'
@@ -26,9 +29,10 @@ import type {Carrier, Stream, StreamReader} from '../../../tunnel/stream.ts'
 const HEADER_REQUEST = controlRequest(CONTROL_BATCH, '0'.repeat(BATCH_HEADER_BYTES))
 const HEADER_AT = HEADER_REQUEST.length - BATCH_HEADER_BYTES - '\r\n'.length
 const END_OF_BATCH = controlRequest(CONTROL_BATCH)
+const SESSION_NOTES = new Set([NOTE_INVALIDATE, NOTE_MESSAGE, NOTE_PUBLISHED, NOTE_PAUSED, NOTE_WOUNDED, NOTE_WAKE])
 
 export interface MasterStreamOwner {
-  /** Receives a NOTE_INVALIDATE, NOTE_MESSAGE, NOTE_PUBLISHED or NOTE_PAUSED. */
+  /** Receives the notes that concern the whole session. */
   note(kind: number, body: Buffer): void
   leave(master: MasterStream, isLost: boolean): void
 }
@@ -139,7 +143,7 @@ export class MasterStream implements StreamReader, ReplySink {
    * and a client's EOF must be seen before popped elements are relayed to it (put-back.ts).
    */
   data(bytes: Buffer, from: number, to: number): void {
-    if (this.#deferred.length === 0 && !(this.isCarrying && this.#passengers[this.#next]!.awaitsPop))
+    if (this.#deferred.length === 0 && !(this.isCarrying && this.#passengers.at(-1)!.awaitsPop))
       return this.#splitter.receive(bytes, from, to)
     if (this.#deferred.push(bytes.subarray(from, to)) === 1)
       this.stream.tunnel.loop.afterReads(() => this.#readDeferred())
@@ -174,10 +178,13 @@ export class MasterStream implements StreamReader, ReplySink {
   note(note: Buffer): void {
     const {kind, body} = readNote(note)
     this.isPaused ||= kind === NOTE_PAUSED
-    if (kind === NOTE_INVALIDATE || kind === NOTE_MESSAGE || kind === NOTE_PUBLISHED || kind === NOTE_PAUSED)
-      return this.#owner?.note(kind, body)
+    if (SESSION_NOTES.has(kind)) return this.#owner?.note(kind, body)
     // After a split the rest of the batch gets no reply.
-    this.#take(kind === NOTE_TRANSACTION ? 1 : kind === NOTE_SPLIT ? this.runMax : 0)?.note(this, kind, body)
+    this.#take(kind === NOTE_TRANSACTION ? 1 : kind === NOTE_SPLIT || kind === NOTE_STRAYED ? this.runMax : 0)?.note(
+      this,
+      kind,
+      body,
+    )
   }
 }
 

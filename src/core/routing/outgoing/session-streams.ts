@@ -5,7 +5,16 @@
  * When a stream ends, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
 import {MasterStream, stateOf, type MasterStreamOwner} from './master-stream.ts'
-import {CONTROL_UNWATCH, NOTE_INVALIDATE, NOTE_PAUSED, NOTE_PUBLISHED, controlRequest} from '../stream-protocol.ts'
+import {
+  CONTROL_UNWATCH,
+  NOTE_INVALIDATE,
+  NOTE_PAUSED,
+  NOTE_PUBLISHED,
+  controlRequest,
+  NOTE_WAKE,
+  NOTE_WOUNDED,
+} from '../stream-protocol.ts'
+import {CONTROL_SLEEP} from '../branch-protocol.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {Origin} from './attempts.ts'
@@ -14,6 +23,7 @@ import type {ClientConnection} from '../host.ts'
 import type {Tunnel} from '../../../tunnel/tunnel.ts'
 
 const NOTHING = Buffer.alloc(0)
+const STOP_SLEEPING = controlRequest(CONTROL_SLEEP)
 const UNWATCH = controlRequest(CONTROL_UNWATCH)
 
 interface Client extends Pick<ClientConnection, 'session' | 'relay' | 'push'> {
@@ -29,11 +39,21 @@ interface ReplyOrder {
   afterArrived(then: () => void): void
 }
 
+/** The session's transaction over several buckets (crossing/). */
+export interface StreamListener {
+  readonly isWaiting: boolean
+  wounded(id: string): void
+  woken(): void
+  lost(master: MasterStream, wasSleeping: boolean): void
+}
+
 export class SessionStreams implements MasterStreamOwner, Origin {
   readonly session: Session
   state = ''
-  /** The stream whose master watches keys for the session. */
-  watching: MasterStream | null = null
+  /** The streams whose masters watch keys for the session, and those on which a blocking request sleeps. */
+  readonly watching = new Set<MasterStream>()
+  readonly sleeping = new Set<MasterStream>()
+  listener: StreamListener | null = null
   replyOrder: ReplyOrder | null = null
   readonly #dispatch: Dispatch
   readonly #client: Client
@@ -83,22 +103,29 @@ export class SessionStreams implements MasterStreamOwner, Origin {
     return master
   }
 
-  /** Like `over`. If the stream is idle, this also sends the session's current state to its master. */
-  toldOver(tunnel: Tunnel): MasterStream {
+  /** Like `over`. If no request of the client is in flight, this also sends the session's state to its master. */
+  toldOver(tunnel: Tunnel, isIdle = false): MasterStream {
     const master = this.over(tunnel)
-    if (!master.isCarrying) master.tell((this.state ||= stateOf(this.session)), true)
+    if (isIdle || !master.isCarrying) master.tell((this.state ||= stateOf(this.session)), true)
     return master
   }
 
   unwatch(): void {
-    this.watching?.stream.send(UNWATCH)
-    this.watching = null
+    for (const {stream} of this.watching) stream.send(UNWATCH)
+    this.watching.clear()
+  }
+
+  stopSleeping(): void {
+    for (const {stream} of this.sleeping) stream.send(STOP_SLEEPING)
+    this.sleeping.clear()
   }
 
   note(kind: number, body: Buffer): void {
     if (kind === NOTE_INVALIDATE) this.invalidate(body.length === 0 ? null : Buffer.from(body), true)
     else if (kind === NOTE_PUBLISHED) this.#client.published?.(Number(body.toString()))
     else if (kind === NOTE_PAUSED) this.#client.paused?.()
+    else if (kind === NOTE_WOUNDED) this.listener?.wounded(body.toString())
+    else if (kind === NOTE_WAKE) this.listener?.woken()
     else if (this.session.isMonitor) this.#client.push((out) => out.raw(body))
   }
 
@@ -123,21 +150,19 @@ export class SessionStreams implements MasterStreamOwner, Origin {
     const senders = master.close()
     this.#masters = this.#masters.filter((other) => other !== master)
     this.invalidate(null)
-    if (master === this.watching) {
-      this.watching = null
-      this.session.isDirty ||= this.session.watchesElsewhere
-    }
+    if (this.watching.delete(master)) this.session.isDirty ||= this.session.watchesElsewhere
+    this.listener?.lost(master, this.sleeping.delete(master))
     for (const sender of senders) sender.streamEnded(master, isLost)
   }
 
   /**
-   * Closes the streams that have been idle since the last call, unless they are needed for WATCH, tracking or MONITOR.
-   * Returns false if no stream is left.
+   * Closes the streams that have been idle since the last call, unless they are needed for WATCH, tracking, MONITOR
+   * or a transaction. Returns false if no stream is left.
    */
   closeIdle(): boolean {
-    const {tracking, isMonitor} = this.session
+    const keepsAll = this.session.tracking !== null || this.session.isMonitor || this.listener?.isWaiting === true
     this.#masters = this.#masters.filter((master) => {
-      const isNeeded = master.wasUsed || master.isCarrying || master === this.watching || tracking !== null || isMonitor
+      const isNeeded = master.wasUsed || master.isCarrying || this.watching.has(master) || keepsAll
       master.wasUsed = false
       if (!isNeeded) master.close()
       return isNeeded

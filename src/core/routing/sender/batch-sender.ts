@@ -22,10 +22,12 @@ import {
   NOTE_SPLIT,
   NOTE_TRANSACTION,
   NOTE_UNSERVED,
+  NOTE_DECIDED,
+  NOTE_STRAYED,
 } from '../stream-protocol.ts'
 import {Unanswered} from '../outgoing/unanswered.ts'
 import type {Dispatch, Sender} from '../outgoing/dispatch.ts'
-import type {ClientConnection} from '../host.ts'
+import type {ClientConnection, ForwardingEngine} from '../host.ts'
 import type {MasterStream, Passenger} from '../outgoing/master-stream.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
 import type {PassedAttempts} from './passed-attempts.ts'
@@ -47,6 +49,10 @@ export interface Addressee extends Pick<ClientConnection, 'relay' | 'relayPieces
   answered(): void
   /** Called when the request has found no data at its master, and is blocked on a key. */
   blocked?(): void
+  /** Called with the time of NOTE_DECIDED. */
+  decided?(time: number): void
+  /** Called when the first request, a script, needs other buckets. None of the sender's requests has run. */
+  strayed?(): void
   /** Called when the database has become the spread one, so that the sender's requests need buckets. */
   reroute(): void
 }
@@ -55,8 +61,6 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
   readonly batches: BatchAttempts
   /** Set if the requests belong to another sender's batch. Changes only while no request is unanswered. */
   passed: PassedAttempts | null = null
-  /** If true, requests that fail to reach their master get an error instead of being sent again. */
-  isOneTry = false
   /** The protocol in use: `batches`, `passed` or `#migration`. */
   #attempts: Attempts
   readonly #migration: MigrationAttempts
@@ -118,10 +122,6 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
   #findMaster(): MasterStream | null {
     const {exclusive, recalled} = this
     const attempts = this.#chooseProtocol()
-    if (this.isOneTry && this.#stuck !== null) {
-      this.answerHere(`-${ERR_NO_MASTER}\r\n`, 1)
-      return null
-    }
     if (recalled !== null && !attempts.isInDoubt) {
       this.#drop(1)
       recalled()
@@ -146,7 +146,8 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     const tunnel = this.#dispatch.tunnelTo(bucket)
     if ((tunnel === null || this.#stuck !== null) && !this.#mayTry(tunnel)) return null
     const master = this.streams.over(tunnel!)
-    const isWatchLost = exclusive?.kind === 'watched transaction' && master !== this.streams.watching
+    const {watching} = this.streams
+    const isWatchLost = exclusive?.kind === 'watched transaction' && !(watching.size === 1 && watching.has(master))
     if (isWatchLost && !attempts.isInDoubt) {
       this.answerHere(this.session.proto === 3 ? '_\r\n' : '*-1\r\n', 1)
       return null
@@ -188,18 +189,11 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
   }
 
   #giveUp(): void {
-    const errors = this.#attempts.errors().map((error) => (error === ERR_NO_MASTER ? this.#noMaster : error))
+    const {engine} = this.#dispatch
+    const noMaster = noMasterError(engine, engine.databases.of(this.database).isSpread ? this.keyBucket : NO_BUCKET)
+    const errors = this.#attempts.errors().map((error) => (error === ERR_NO_MASTER ? noMaster : error))
     if (this.passed === null) for (const error of errors) this.#dispatch.engine.stats.countError(error)
     this.answerHere(errors.map((error) => `-${error}\r\n`).join(''), errors.length)
-  }
-
-  /**
-   * The error for a missing master. In the spread database it names the bucket, because the other buckets still work.
-   */
-  get #noMaster(): string {
-    const {roles, databases} = this.#dispatch.engine
-    const isOneBucket = databases.of(this.database).isSpread && this.keyBucket >= 0 && !roles.isCutOff
-    return isOneBucket ? `CLUSTERDOWN Bucket ${this.keyBucket} has no master: see kv cluster check` : ERR_NO_MASTER
   }
 
   /** Answers the first `count` unanswered requests with these replies, without a master. */
@@ -224,11 +218,14 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     if (kind === 'watched transaction') streams.unwatch()
     if (kind === 'watch') {
       const master = this.#carrying
-      if (master === null || (streams.watching !== null && streams.watching !== master)) {
+      if (
+        master === null ||
+        (this.keyBucket === NO_BUCKET && streams.watching.size > 0 && !streams.watching.has(master))
+      ) {
         streams.unwatch()
         this.session.isDirty = true
       }
-      streams.watching = master
+      if (master !== null) streams.watching.add(master)
       this.session.watchesElsewhere = true
     }
     this.#drop(count)
@@ -252,7 +249,13 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
       if (kind === NOTE_UNSERVED) this.#attempts.unserved()
       else (this.passed ?? this.batches).handedBack(Number(body.toString()))
       this.streams.leave(master, false)
-    } else if (kind === NOTE_SPLIT) {
+    } else if (kind === NOTE_STRAYED) {
+      this.#dispatch.engine.databases.strays.add(body.toString('latin1'))
+      this.#attempts.unserved()
+      this.#sendAgain()
+      if (this.passed === null) this.#addressee.strayed?.()
+    } else if (kind === NOTE_DECIDED) this.#addressee.decided?.(Number(body.toString()))
+    else if (kind === NOTE_SPLIT) {
       this.#attempts.unserved()
       this.#sendAgain()
     } else if (kind === NOTE_REPHRASED && this.passed?.mayBeRephrased) {
@@ -293,4 +296,11 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
   close(): void {
     this.#drop(this.unanswered.count)
   }
+}
+
+/** The error for a missing master. It names a bucket of the spread database, because the other buckets still work. */
+export function noMasterError({roles}: ForwardingEngine, bucket: number): string {
+  return bucket < 0 || roles.isCutOff
+    ? ERR_NO_MASTER
+    : `CLUSTERDOWN Bucket ${bucket} has no master: see kv cluster check`
 }

@@ -40,6 +40,7 @@ export interface QueueOwner {
   take(queue: BucketQueue, slot: Slot, piece: number, reply: readonly Buffer[]): void
   /** Called when the queue's sender has dropped the answered pieces. */
   answered(queue: BucketQueue): void
+  strayed(queue: BucketQueue): void
 }
 
 export class BucketQueue implements Addressee {
@@ -84,6 +85,10 @@ export class BucketQueue implements Addressee {
     if (this.#next === this.#slots.length) this.#slots.length = this.#pieces.length = 0
     else for (const list of [this.#slots, this.#pieces]) list.splice(0, this.#next)
     this.#next = 0
+  }
+
+  strayed(): void {
+    this.owner.strayed(this)
   }
 
   reroute(): void {

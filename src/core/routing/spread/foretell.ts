@@ -2,7 +2,7 @@
  * During a migration the old server runs every request. This counts those that the spread database will refuse after
  * the cutover.
  */
-import {requestRefusal, spreadBucketOf, transactionRefusal} from '../../execution/database/spread-buckets.ts'
+import {requestRefusal, requestBucketOf, transactionRefusal} from '../../execution/database/spread-buckets.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Command} from '../../execution/command/command.ts'
 import type {CommandPort} from '../../execution/context.ts'
@@ -19,6 +19,6 @@ export function notePassed(
   if (!databases.of(index).isSpread || !command.acceptsArity(request.argc)) return
   const refusal = session.inTransaction
     ? transactionRefusal(databases, session)
-    : requestRefusal(databases.spread, command, request, spreadBucketOf(command, request))
+    : requestRefusal(databases, {command, request}, requestBucketOf(databases, command, request))
   if (refusal !== null) following.crossing = {count: (following.crossing?.count ?? 0) + 1, last: command.fullName}
 }

@@ -191,7 +191,8 @@ export class LaneSender implements LaneOwner {
     const known = this.#lanes[index]
     if (known !== undefined) return known
     const tunnel = this.#dispatch.sendsBatches ? this.#dispatch.tunnelTo(bucket) : null
-    return (this.#lanes[index] = tunnel && new MasterLane(this.#dispatch, this.#batch, this.#streams.toldOver(tunnel)))
+    return (this.#lanes[index] =
+      tunnel && new MasterLane(this.#dispatch, this.#batch, this.#streams.toldOver(tunnel, true)))
   }
 
   progressed(): void {

@@ -13,7 +13,7 @@ import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBack} from '../../../protocol/kvbatch.ts'
 import {swappedInBatch} from '../../../protocol/spread-rules.ts'
 import {MANY_BUCKETS, type Session} from '../../execution/session/session.ts'
-import {spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
+import {transactionBucketOf, requestBucketOf} from '../../execution/database/spread-buckets.ts'
 import {PassedAttempts} from '../sender/passed-attempts.ts'
 import {CONTROL_POSITION, controlRequest} from '../stream-protocol.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -125,7 +125,8 @@ export function bucketOfBatch(
   request: Request,
 ): number {
   if (header.tag !== SPREAD_TAG) return databases.withTag(header.tag).bucket
-  if (!session.inTransaction) return header.end - header.first > 1 ? MANY_BUCKETS : spreadBucketOf(command, request)
+  if (!session.inTransaction)
+    return header.end - header.first > 1 ? MANY_BUCKETS : requestBucketOf(databases, command, request)
   return transactionBucketOf(session)
 }
 

@@ -10,26 +10,25 @@
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {isErrorReply} from '../../../resp/reply-elements.ts'
 import {copyRequest, type Request} from '../../../resp/request.ts'
-import {mayWrite, type Command} from '../../execution/command/command.ts'
+import {mayWrite, RUNS_SCRIPT, type Command} from '../../execution/command/command.ts'
 import {mayWake} from '../waking.ts'
 import {MANY_BUCKETS, type QueuedCommand} from '../../execution/session/session.ts'
 import {firstKeyBucket, isSplit} from '../../execution/database/spread-buckets.ts'
-import {isGathered} from '../../execution/admission/gather.ts'
 import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../../tunnel/limits.ts'
 import {Slot, type BucketQueue, type QueueOwner, type QueuePool} from './bucket-queue.ts'
 import {withNewScript} from './new-scripts.ts'
 import {splitRequest, splitTransaction, whole, type Piece, type Split} from './split.ts'
 import {bytesOf} from '../../../record/frame-rows.ts'
+import {ERR_SWAPPED} from '../../../protocol/spread-rules.ts'
 import type {Addressee, BatchSender} from '../sender/batch-sender.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
 import type {PassedPieces} from './passed-pieces.ts'
+import type {ForwardingEngine} from '../host.ts'
 
 /** A merged reply up to this size is copied into one piece. */
 const JOINED_BYTES_MAX = 256 * 1024
 const WAVE_BUCKETS = 512
-/** The most keys of a gathered MGET, because a master reads its share in one step. */
-const GATHERED_KEYS_MAX = 100_000
 const NO_MASTER = [Buffer.from(`-${ERR_NO_MASTER}\r\n`)]
 
 /** A request whose pieces have not all been given to their senders. */
@@ -43,7 +42,10 @@ interface Unsent {
   next: number
 }
 
-export type ScatterClient = Pick<Addressee, 'relay' | 'relayPieces' | 'answered'>
+export type ScatterClient = Pick<Addressee, 'relay' | 'relayPieces' | 'answered'> & {
+  /** Takes over requests that have not run, because the first one is a script that needs other buckets. */
+  takeOver?(database: number, requests: readonly Request[]): void
+}
 
 export class Scatter implements QueueOwner {
   /** The database's index. Changes only while no request is unanswered. */
@@ -63,11 +65,8 @@ export class Scatter implements QueueOwner {
   #next = 0
   /** The request bytes added since the scatter was last empty. Infinity if no request may follow the last one. */
   #bytes = 0
-  /**
-   * A long MGET, while it is tried as one request for each master (execution/admission/gather.ts). No other request is
-   * in the scatter then.
-   */
-  #gathered: {readonly command: Command; readonly request: Request} | null = null
+  /** True if a script is among the requests, which may turn out to use any bucket. */
+  #hasScript = false
   readonly #unsent: Unsent[] = []
   /**
    * The last unanswered request of another sender that was sent in waves. Its next attempt sends only the missing
@@ -101,10 +100,14 @@ export class Scatter implements QueueOwner {
   /** Returns false if the request must wait until the earlier ones are answered. */
   takesNow(command: Command, {argc}: Request, bucket: number): boolean {
     const queues = this.#queues
+    const {engine} = this.#dispatch
     // A request that leaves in waves must be alone. A bucket gets only one header in each attempt of another sender, so
     // an earlier request may not share a bucket with a later wave.
     if (this.#unsent.length > 0 || (bucket === MANY_BUCKETS && argc > WAVE_BUCKETS)) return false
-    return (queues.size === 1 && queues.has(bucket)) || !mayWake(this.#dispatch.engine, command)
+    return (
+      (queues.size === 1 && queues.has(bucket)) ||
+      !(this.#hasScript || mayRunAcross(engine, command) || mayWake(engine, command))
+    )
   }
 
   /** Like `add`, for a request that may have to wait for the earlier ones. Its bytes must not change. */
@@ -128,40 +131,26 @@ export class Scatter implements QueueOwner {
     const request = withNewScript(this.#dispatch.engine, this.#streams.session, this.database, command, given)
     const last = request.argc - 1
     this.#bytes += request.off[last]! + request.len[last]! - request.off[0]!
-    if (bucket === MANY_BUCKETS && isSplit(command)) return this.#addKeys(command, request)
+    this.#hasScript ||= mayRunAcross(this.#dispatch.engine, command)
+    if (bucket === MANY_BUCKETS && (isSplit(command) || command.fullName === 'watch'))
+      return this.addSplit(splitRequest(command, request.argc > WAVE_BUCKETS ? copyRequest(request) : request))
     const position = this.passed?.position ?? 0
     const queue = this.#queueOf(bucket === MANY_BUCKETS ? firstKeyBucket(command, request) : bucket, position)
     queue.sender.unanswered.add(request)
     queue.expect(this.#open(1, null), 0)
-    this.#added(queue, position, mayWrite(command))
-  }
-
-  #addKeys(command: Command, request: Request): void {
-    const masters = this.#dispatch.engine.cluster?.map.master
-    const mayGather = this.count === 0 && this.passed === null && request.argc <= GATHERED_KEYS_MAX
-    if (!masters || !mayGather || !isGathered(command, request, this.#streams.session))
-      return this.addSplit(splitRequest(command, request.argc > WAVE_BUCKETS ? copyRequest(request) : request))
-    this.#gathered = {command, request: copyRequest(request)}
-    this.#bytes = Infinity
-    this.addSplit(splitRequest(command, request, masters))
-  }
-
-  /** If the gathered MGET has failed, sends it again bucket by bucket and returns true. */
-  #gathersAgain({replies, followers}: Slot): boolean {
-    const {command, request} = this.#gathered!
-    this.#gathered = null
-    if (!replies.some((reply) => isErrorReply(reply[0]!))) return false
-    this.#slots.length = this.#next = 0
-    followers?.forEach((then) => then())
-    this.addSplit(splitRequest(command, request))
-    return true
+    // A script travels in a batch even if it only reads, so that the master can drop what follows it.
+    this.#added(
+      queue,
+      position,
+      mayWrite(command) || (this.passed === null && mayRunAcross(this.#dispatch.engine, command)),
+    )
   }
 
   /** Adds a split request. With `waits`, it is sent only when the earlier requests are answered. */
   addSplit(split: Split, waits = false): void {
     const slot = this.#open(split.count, split.merge)
     const isLarge = split.count > WAVE_BUCKETS
-    if (split.isTransaction || isLarge) this.#bytes = Infinity
+    if (split.exclusive || isLarge) this.#bytes = Infinity
     if (isLarge && this.passed !== null) this.#resume(this.passed.requestName, slot)
     this.#unsent.push({split, slot, position: this.passed?.position ?? 0, waits, next: 0})
     this.#sendWave()
@@ -199,10 +188,10 @@ export class Scatter implements QueueOwner {
   #sendPiece({split, slot, position, next}: Unsent, {bucket, requests, isWrite}: Piece): void {
     const queue = this.#queueOf(bucket, position)
     const {sender} = queue
-    if (split.isTransaction) {
-      sender.unanswered.addTransaction(requests)
-      sender.exclusive = {kind: 'transaction', isExcepted: this.isExcepted, since: this.#dispatch.loop.now()}
-    } else sender.unanswered.add(requests[0]!)
+    if (split.exclusive === 'transaction') sender.unanswered.addTransaction(requests)
+    else sender.unanswered.add(requests[0]!)
+    if (split.exclusive)
+      sender.exclusive = {kind: split.exclusive, isExcepted: this.isExcepted, since: this.#dispatch.loop.now()}
     queue.expect(slot, next)
     this.#added(queue, position, isWrite)
   }
@@ -239,7 +228,6 @@ export class Scatter implements QueueOwner {
       this.#queues.set(bucket, (queue = this.#pool.take(this.#streams, this)))
       queue.sender.database = this.database
       queue.sender.keyBucket = bucket
-      queue.sender.isOneTry = this.#gathered !== null
     }
     if (this.isExcepted) queue.sender.exclusive = {kind: 'other', isExcepted: true, since: this.#dispatch.loop.now()}
     this.passed?.beforeRequest(queue.sender, position)
@@ -268,6 +256,15 @@ export class Scatter implements QueueOwner {
     this.flush()
   }
 
+  /** Only requests of the script's own bucket have joined it, so they are all that is unanswered. */
+  strayed({sender}: BucketQueue): void {
+    // Requests that were rerouted may share the scatter with others.
+    if (this.count !== sender.unanswered.count) return sender.answerHere(`-${ERR_SWAPPED}\r\n`, 1)
+    const requests = sender.unanswered.requests()
+    this.close()
+    this.#client.takeOver!(this.database, requests)
+  }
+
   afterArrived(then: () => void): void {
     const last = this.#slots.findLastIndex(({replies}) => replies.length > 0)
     // After an invalidation a later attempt must read again, because the saved values may be stale.
@@ -281,7 +278,6 @@ export class Scatter implements QueueOwner {
     const slots = this.#slots
     while (this.#next < slots.length && slots[this.#next]!.owed === 0) {
       const slot = slots[this.#next]!
-      if (this.#gathered !== null && this.#gathersAgain(slot)) return
       // Wait for the later requests, because the reason of the hand-back depends on their outcome.
       if (slot.handBacks !== null && this.#queues.size > 0) return
       this.#relay(this.passed?.replyInstead(slots, this.#next) ?? replyOf(slot))
@@ -294,6 +290,7 @@ export class Scatter implements QueueOwner {
     }
     if (this.#next < slots.length || slots.length === 0) return
     slots.length = this.#next = this.#bytes = 0
+    this.#hasScript = false
     this.#client.answered()
   }
 
@@ -307,9 +304,14 @@ export class Scatter implements QueueOwner {
   close(): void {
     for (const {sender} of this.#queues.values()) sender.close()
     this.#queues.clear()
-    this.#gathered = this.#resumable = null
-    this.#unsent.length = this.#slots.length = this.#next = 0
+    this.#resumable = null
+    this.#hasScript = false
+    this.#unsent.length = this.#slots.length = this.#next = this.#bytes = 0
   }
+}
+
+function mayRunAcross({databases}: ForwardingEngine, {bits}: Command): boolean {
+  return (bits & RUNS_SCRIPT) !== 0 && databases.allowsCrossing
 }
 
 function lacksMaster(reply: Buffer): boolean {

@@ -1,5 +1,5 @@
 /**
- * Splits a request or a transaction by bucket, and merges the replies of its pieces. Only a first try may be split by
+ * Splits a request or a transaction by bucket, and merges the replies of its pieces. Only a peek may be split by
  * master, because the buckets of one master fail over to different replicas.
  */
 import {keyBucket} from '../../../base/crc16.ts'
@@ -23,13 +23,14 @@ export interface Split {
   readonly count: number
   /** Builds one piece. For a large request, each piece is built only when it is sent. */
   readonly piece: (index: number) => Piece
-  readonly isTransaction: boolean
+  /** Set if no other request may travel with a piece. */
+  readonly exclusive?: 'transaction' | 'watch'
   /** Takes one reply for each piece, and returns the client's reply as a list of buffers. */
   readonly merge: (replies: readonly Buffer[]) => readonly Buffer[]
 }
 
 /**
- * Splits a request of one of SPLIT_COMMANDS by bucket. If `masters` gives each bucket's master, there is one piece for
+ * Splits WATCH or one of SPLIT_COMMANDS by bucket. If `masters` gives each bucket's master, there is one piece for
  * each master instead, addressed to the bucket of its first key.
  */
 export function splitRequest(command: Command, request: Request, masters?: ArrayLike<number>): Split {
@@ -69,10 +70,10 @@ export function splitRequest(command: Command, request: Request, masters?: Array
   }
   const merge = (replies: readonly Buffer[]): readonly Buffer[] => {
     const error = errorOf(replies, isWrite)
-    if (error !== null || fullName.endsWith('mset')) return [error ?? replies[0]!]
+    if (error !== null || fullName.endsWith('mset') || fullName === 'watch') return [error ?? replies[0]!]
     return fullName.endsWith('mget') ? valuesInOrder(replies, order) : [sumOf(replies)]
   }
-  return {count: buckets.length, piece, isTransaction: false, merge}
+  return {count: buckets.length, piece, merge, ...(fullName === 'watch' && {exclusive: 'watch'})}
 }
 
 /** Sends the same write, which replies OK, to each of these buckets. */
@@ -80,7 +81,6 @@ export function sameForEach(buckets: readonly number[], request: Request): Split
   return {
     count: buckets.length,
     piece: (index) => ({bucket: buckets[index]!, requests: [request], isWrite: true}),
-    isTransaction: false,
     merge: (replies) => [errorOf(replies, true) ?? replies[0]!],
   }
 }
@@ -120,7 +120,7 @@ export function splitTransaction(queue: readonly QueuedCommand[], wakes: (comman
     )
     return [Buffer.from(`*${commands.length}\r\n`), ...merged.flat()]
   }
-  return {count: pieces.length, piece: (index) => pieces[index]!, isTransaction: true, merge}
+  return {count: pieces.length, piece: (index) => pieces[index]!, exclusive: 'transaction', merge}
 }
 
 /** A `Split` with one piece, for a request that has one bucket. */
@@ -129,7 +129,6 @@ export function whole({command, request}: QueuedCommand, bucket: number): Split 
   return {
     count: 1,
     piece: () => ({bucket, requests: [request], isWrite}),
-    isTransaction: false,
     merge: (replies) => replies,
   }
 }

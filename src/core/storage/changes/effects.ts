@@ -26,7 +26,6 @@ import {NotApplied, isOutOfMemory} from './not-applied.ts'
 import {BatchFeed} from './batch-feed.ts'
 import {Watches} from './watches.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
-import type {UncommittedRecords} from './uncommitted-records.ts'
 import type {UndoLog} from './undo-log.ts'
 import type {Types} from '../types/registry.ts'
 
@@ -61,8 +60,8 @@ export class Effects extends BatchFeed {
   #tentative = -1
   #undo: UndoLog | null = null
   readonly #parts = new PartsReader()
-  /** The records of the hold (long script or transaction) that is running a step now, or null. */
-  uncommitted: UncommittedRecords | null = null
+  /** The records of the hold or draft that is running a step now, or null. */
+  uncommitted: {has(bucket: number): boolean} | null = null
   /** Set by the injected bug `script-twice`: an aborted script's changes are kept instead of rolled back. */
   undoesNothing = false
 
@@ -163,6 +162,7 @@ export class Effects extends BatchFeed {
     assert(this.#tentative < 0, 'a short script has ended its changes')
     this.#undo = this.uncommitted = null
     this.watches.isOfNode = false
+    this.watches.mute(false)
     super.breakOff()
   }
 
@@ -391,7 +391,7 @@ export class Effects extends BatchFeed {
     const type = keyspace.types.of(node)
     const at = expireAt(keyspace.memory, node)
     keyspace.aim(own, bucket, node)
-    if (type.parts !== null && this.listener(bucket) === null) {
+    if (type.parts !== null && this.writerOf(bucket) === null) {
       return this.skip(bucket, type.parts.count(node) + (at === NO_EXPIRY ? 0 : 1))
     }
     type.each(node, own, (part) => this.record(part))

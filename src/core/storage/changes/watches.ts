@@ -26,6 +26,7 @@ export class Watches {
   readonly #watchers = new Map<string, Set<Watcher>>()
   readonly #keys = new NamesByBucket()
   #listener: KeyListener | null = null
+  #isMuted = false
   isActive = false
   /**
    * True while the server itself changes a key, as for expiry or eviction, even if a client's command triggered that.
@@ -35,7 +36,17 @@ export class Watches {
   /** Sets the listener for all key changes. Null removes it. */
   listen(listener: KeyListener | null): void {
     this.#listener = listener
-    this.isActive = this.#watchers.size > 0 || listener !== null
+    this.#update()
+  }
+
+  /** While muted, changes are not reported, because they will be undone. */
+  mute(isMuted: boolean): void {
+    this.#isMuted = isMuted
+    this.#update()
+  }
+
+  #update(): void {
+    this.isActive = !this.#isMuted && (this.#watchers.size > 0 || this.#listener !== null)
   }
 
   watch(watcher: Watcher, key: string): void {
@@ -47,7 +58,7 @@ export class Watches {
       this.#watchers.set(key, new Set([watcher]))
       this.#keys.add(key)
     }
-    this.isActive = true
+    this.#update()
   }
 
   /** Ends all watches of the session and resets its `isDirty`. */
@@ -61,7 +72,7 @@ export class Watches {
     }
     watcher.watched.clear()
     watcher.isDirty = false
-    this.isActive = this.#watchers.size > 0 || this.#listener !== null
+    this.#update()
   }
 
   /** Reports a change of the key `bytes[from, from + length)` to its watchers and to the listener. */

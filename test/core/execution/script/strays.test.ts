@@ -22,7 +22,7 @@ const ENDINGS: readonly (readonly [string, string])[] = [
   ["redis.call('get', '{1}k')", 'no key may begin with {1}'],
   ["redis.call('move', 'k', 1)", 'keys of one database'],
   ["redis.call('select', 1) redis.pcall('get', 'k')", 'keys of one database'],
-  ["redis.call('sort', '{k}jobs', 'by', 'weight:*')", 'different slots'],
+  ["redis.call('sort', '{k}jobs', 'by', 'weight:*')", 'same slot'],
 ]
 
 function failure(text: string): unknown {

@@ -64,7 +64,7 @@ async function untilHeard(connection: RawConnection, names: readonly string[]): 
 beforeAll(() => cluster.start(3, {spread: 0}), 60_000)
 afterAll(() => cluster.stop())
 beforeEach(async () => {
-  client = await open(1, 'FLUSHALL', 'CONFIG SET spread-transactions refuse')
+  client = await open(1, 'FLUSHALL', 'CONFIG SET spread-transactions atomic')
 })
 
 test.each([0, 1])('a transaction in database %i gets OOM only if its master is full', async (database) => {
@@ -120,19 +120,21 @@ describe('keys', () => {
     expect(await newer.call('MGET', 'a', 'b')).toBe('*2\r\n_\r\n_\r\n')
   })
 
-  test('other requests over several buckets are refused with a hint, also in a pipeline', async () => {
+  test('other requests over several buckets keep their places in a pipeline, whether they run or are refused', async () => {
     const lines = [
       'SET a 1',
       'RENAME a b',
       'MSETNX x 1 y 2',
       'MSET x 1 y',
-      'BLPOP p q 1',
+      'BLPOP p q 0.01',
       'MSETNX {t}x 1 {t}y 2',
       'GET a',
     ]
     const arity = "ERR wrong number of arguments for 'mset' command"
-    const wanted = ['OK', rules.ERR_CROSSES, rules.ERR_CROSSES, arity, rules.ERR_CROSSES, '1', '1']
-    expect(await send(client, ...lines)).toEqual(wanted)
+    const refused = rules.ERR_CROSSING_REFUSED
+    expect(await send(client, ...lines)).toEqual(['OK', 'OK', '1', arity, null, '1', null])
+    await send(client, 'FLUSHDB', 'CONFIG SET spread-transactions refuse')
+    expect(await send(client, ...lines)).toEqual(['OK', refused, refused, arity, refused, '1', '1'])
   })
 
   test('large values and long reads before a write keep their places', async () => {
@@ -212,9 +214,10 @@ describe('transactions and scripts', () => {
     }
   })
 
-  test('one over several buckets is refused whole, unless the setting splits it', async () => {
+  test('the setting can refuse one over several buckets, or split it', async () => {
     const lines = ['MULTI', 'MSET a 1 b 2', 'INCR a', 'PING', 'LPUSH b x', 'MGET b c a', 'EXEC']
-    expect((await send(client, ...lines, 'DBSIZE')).slice(-2)).toEqual([rules.ERR_TRANSACTION_CROSSES, '0'])
+    await call('CONFIG SET spread-transactions refuse')
+    expect((await send(client, ...lines, 'DBSIZE')).slice(-2)).toEqual([rules.ERR_CROSSING_REFUSED, '0'])
     await call('CONFIG SET spread-transactions split')
     expect((await send(client, ...lines)).at(-1)).toEqual([
       'OK',
@@ -223,16 +226,18 @@ describe('transactions and scripts', () => {
       expect.stringMatching(/^WRONGTYPE/),
       ['2', null, '2'],
     ])
-    expect((await send(client, 'WATCH a', 'MULTI', 'INCR b', 'EXEC')).at(-1)).toBe(rules.ERR_CROSSES)
-    expect((await send(client, 'MULTI', 'INCR b', 'RENAME a c', 'EXEC', 'GET b')).slice(-2)).toEqual([
-      rules.ERR_CROSSES,
-      '2',
-    ])
+    // These cannot be split, so they stay atomic.
+    expect((await send(client, 'WATCH a', 'MULTI', 'INCR c', 'EXEC')).at(-1)).toEqual(['1'])
+    expect((await send(client, 'MULTI', 'INCR a', 'RENAME a c', 'EXEC', 'GET c')).slice(-2)).toEqual([['3', 'OK'], '3'])
   })
 
-  test('they cannot reach other buckets, or all', async () => {
+  test('a script reaches undeclared keys and the whole database, unless the setting refuses that', async () => {
     const script = (source: string, ...keys: string[]): Promise<unknown> => call(['EVAL', source, keys.length, ...keys])
-    expect(await script('return 7')).toBe('7')
+    await fill()
+    expect(await script("return redis.call('GET', 'key:1')")).toBe('key:1')
+    expect(await script("redis.call('DEL', 'key:2') return redis.call('DBSIZE')", 'a')).toBe('299')
+    expect((await send(client, 'MULTI', 'FLUSHDB', 'SET a 1', 'KEYS *', 'EXEC')).at(-1)).toEqual(['OK', 'OK', ['a']])
+    await call('CONFIG SET spread-transactions refuse')
     expect(await script("return redis.call('GET', 'a')")).toContain('declare a key')
     expect(await script("return redis.call('GET', 'b')", 'a')).toContain('same slot')
     expect(await script("return redis.call('FLUSHDB')", 'a')).toContain('FLUSHDB cannot be part')
@@ -317,11 +322,14 @@ describe('listeners hear all nodes', () => {
     expect(await untilHeard(cache, names)).toContain('invalidate')
   })
 
-  test.each<[string, Line[]]>([
+  const READS: [string, Line[]][] = [
     ['MGET', [['MGET', ...names]]],
     ['transaction', ['MULTI', ...names.map((name) => `GET ${name}`), 'EXEC']],
-  ])('CLIENT CACHING covers all of a split %s, and no later request', async (_, reads) => {
-    await call('CONFIG SET spread-transactions split')
+  ]
+  test.each(
+    READS.flatMap(([name, reads]) => ['atomic', 'split'].map((mode): [string, string, Line[]] => [name, mode, reads])),
+  )('CLIENT CACHING covers all of one %s in the mode %s, and no later request', async (_, mode, reads) => {
+    await call(`CONFIG SET spread-transactions ${mode}`)
     const cache = await open(
       0,
       'HELLO 3',

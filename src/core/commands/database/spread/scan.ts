@@ -39,7 +39,8 @@ export function dbscan(c: Context): void {
     const isEmpty = keyspace.bucketCount(bucket) === 0
     position = isEmpty ? 0 : dict.scan(keyspace.table(bucket), position, visit)
     if (!isEmpty) slots--
-    if (position === 0 && (++bucket === BUCKET_COUNT || !roles.isServing(bucket) || parking.holderOf(bucket))) break
+    if (position === 0 && (++bucket === BUCKET_COUNT || !roles.isServing(bucket) || parking.isHeldByOther(bucket)))
+      break
   }
   out.array(3)
   out.bulkString(String(bucket === BUCKET_COUNT ? 0 : spreadCursor(bucket, position, epochOf(c, bucket))))

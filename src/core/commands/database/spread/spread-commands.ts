@@ -31,6 +31,7 @@ import {EXPIRE_AT_MAX_MS} from '../../generic/expire-time.ts'
 import {dbflush, flushDatabases} from '../flush.ts'
 import {spreadNodes} from './flush.ts'
 import {dbscan} from './scan.ts'
+import {parkOrRefuse} from '../../../execution/admission/admission.ts'
 import type {Catalog} from '../../../cluster/map/catalog.ts'
 import type {ArgumentSpec, CommandSpec} from '../../../execution/command/command.ts'
 
@@ -152,6 +153,8 @@ function kvspreadput(c: Context): void {
 function dbcount(c: Context): void {
   const buckets = parseBuckets(c.copy(1).toString('latin1'))
   if (buckets === null) c.fail(ERR_SYNTAX)
+  // Wait in the bucket's queue: one transaction after the other may hold it, so that no later round would find it free.
+  else if (c.engine.parking.isHeldByOther(buckets[0]!)) parkOrRefuse(c, buckets[0]!)
   else c.out.simple(JSON.stringify(countHere(c.engine, buckets, c.integer(2) === 1)))
 }
 

@@ -2,16 +2,15 @@
  * A pattern of BY or GET. Its first `*` stands for the element, a following `->field` names a field of a hash, and `#`
  * alone is the element itself.
  */
-import {keyBucket} from '../../../../base/crc16.ts'
 import {KEY_BYTES_MAX} from '../../../../constants.ts'
 import {EVENT_MISS} from '../../../storage/changes/events.ts'
 import {TYPE_HASH, TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
 import {stringBytes} from '../../../storage/types/string/string-store.ts'
 import {nameRefusal} from '../../../execution/database/spread-buckets.ts'
+import {isReceiptKey} from '../../../../base/receipt-key.ts'
+import {patternParts, staysInBucket} from '../../../execution/database/sort-patterns.ts'
 import type {Spread} from '../../../../base/spread.ts'
 import type {Context, CommandPort} from '../../../execution/context.ts'
-
-const ARROW = '->'
 
 export class Pattern {
   readonly isElement: boolean
@@ -26,6 +25,9 @@ export class Pattern {
   readonly #star: number
   /** Where the key's name ends. */
   readonly #end: number
+  readonly #field: Buffer | null
+  /** True if the pattern names a temporary hash, which has each element's value (routing/crossing/sort-plan.ts). */
+  readonly #isFetched: boolean
 
   /** The pattern is argument `i`. */
   constructor(c: Context, i: number) {
@@ -37,30 +39,23 @@ export class Pattern {
     this.#now = c.expiredAt
     this.#touches = !c.session.isNoTouch
     this.#text = text
-    this.#star = text.indexOf('*')
-    const arrow = text.indexOf(ARROW, this.#star + 1)
-    this.#end = arrow >= 0 && arrow + ARROW.length < text.length ? arrow : text.length
+    const {star, keyEnd, field} = patternParts(text)
+    this.#star = star
+    this.#end = keyEnd
+    this.#field = field
+    this.#isFetched = c.isOfBranch && isReceiptKey(text)
   }
 
   get readsKeys(): boolean {
-    return this.#star >= 0
+    return this.#star >= 0 || this.#isFetched
   }
 
   get bytes(): number {
     return this.#text.length
   }
 
-  /**
-   * True if all keys that the pattern forms are in the command's bucket. As in Valkey, no special character of a glob
-   * may come before the end of the hash tag.
-   */
   get staysInBucket(): boolean {
-    const text = this.#text
-    const open = text.indexOf('{')
-    const close = open < 0 ? -1 : text.indexOf('}', open)
-    const deciding = close > open + 1 ? text.subarray(0, close + 1) : text
-    if ([...'*?[\\'].some((special) => deciding.includes(special))) return false
-    return keyBucket(deciding, 0, deciding.length) === this.#bucket
+    return staysInBucket(this.#text, this.#bucket)
   }
 
   /** The value that the pattern selects for this element, or null. It may be a view of the keyspace. */
@@ -68,15 +63,16 @@ export class Pattern {
     if (this.isElement) return element
     if (!this.readsKeys || element.length > KEY_BYTES_MAX) return null
     const text = this.#text
-    const {memory, types} = this.#engine.keyspace
-    const node = this.#find(
-      Buffer.concat([text.subarray(0, this.#star), element, text.subarray(this.#star + 1, this.#end)]),
-    )
+    const {keyspace} = this.#engine
+    const {memory, types} = keyspace
+    const node = this.#isFetched
+      ? keyspace.find(this.#bucket, keyspace.hash(text, 0, text.length), text, 0, text.length)
+      : this.#find(Buffer.concat([text.subarray(0, this.#star), element, text.subarray(this.#star + 1, this.#end)]))
+    const field = this.#isFetched ? element : this.#field
     if (node === 0) return null
-    if (this.#end === text.length) return typeOf(memory, node) === TYPE_STRING ? stringBytes(memory, node) : null
+    if (field === null) return typeOf(memory, node) === TYPE_STRING ? stringBytes(memory, node) : null
     const {hashes} = types
-    const field = this.#end + ARROW.length
-    if (typeOf(memory, node) !== TYPE_HASH || !hashes.get(node, text, field, text.length - field)) return null
+    if (typeOf(memory, node) !== TYPE_HASH || !hashes.get(node, field, 0, field.length)) return null
     return hashes.expireAt > this.#now ? hashes.bytes.subarray(hashes.offset, hashes.offset + hashes.length) : null
   }
 
@@ -85,7 +81,7 @@ export class Pattern {
    * bucket, whose hash tag is fixed.
    */
   get refusal(): string | null {
-    return this.#spread && nameRefusal(this.#spread, this.#text)
+    return this.#spread && !this.#isFetched ? nameRefusal(this.#spread, this.#text) : null
   }
 
   /**

@@ -151,7 +151,7 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'lease-ms': integer((c) => c.engine.tuning, 'leaseMs', LEASE_MS_MIN, LEASE_MS_MAX),
   'group-commit': yesOrNo((c) => c.engine.tuning, 'hasGroupCommit'),
   'on-unknown-outcome': oneOf((c) => c.engine.databases, 'onUnknownOutcome', ['error', 'close']),
-  'spread-transactions': oneOf((c) => c.engine.databases, 'spreadTransactions', ['refuse', 'split']),
+  'spread-transactions': oneOf((c) => c.engine.databases, 'spreadTransactions', ['atomic', 'split', 'refuse']),
   'function-variables': oneOf((c) => c.engine.tuning, 'functionVariables', ['one-node', 'per-node']),
   ...flagged('minReplicas', (engine) => engine.tuning, 'minReplicas'),
   requirepass: PASSWORD,

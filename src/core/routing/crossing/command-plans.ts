@@ -1,0 +1,155 @@
+/** The plan of each command (plan.ts). Scripts and transactions are made of these. */
+import {KEY_BYTES_MAX} from '../../../constants.ts'
+import {isErrorReply} from '../../../resp/reply-elements.ts'
+import {IS_DENY_OOM, RUNS_SCRIPT, USES_DATABASE} from '../../execution/command/command.ts'
+import {ERR_SYNTAX, ERR_TOO_LONG} from '../../execution/context.ts'
+import {triplesProblem} from '../../execution/database/json-syntax.ts'
+import {isSplit, spreadBucketOf} from '../../execution/database/spread-buckets.ts'
+import {Refusal} from '../../execution/script/shebang.ts'
+import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
+import {splitRequest} from '../spread/split.ts'
+import {onCopies, rename, runOnCopies} from './copies.ts'
+import {
+  OK_REPLY,
+  ONE,
+  ZERO,
+  bucketOfKey,
+  bulkOf,
+  callOf,
+  errorReply,
+  isNull,
+  isWord,
+  keyPlacesOf,
+  onKey,
+  withoutKeys,
+  wordsOf,
+  type Call,
+  type Plan,
+  type Planner,
+} from './plan.ts'
+import {FIRST_KEY_POPS, popFirst, readStreams} from './pops.ts'
+import {sort} from './sort-plan.ts'
+import {WHOLE_PLANS} from './whole-plans.ts'
+
+type MakePlan = (p: Planner, queued: QueuedCommand) => Plan
+
+const PLANS: Readonly<Record<string, MakePlan>> = {
+  ...Object.fromEntries(FIRST_KEY_POPS.map((name) => [name, popFirst])),
+  ...Object.fromEntries(['lmove', 'blmove', 'rpoplpush', 'brpoplpush'].map((name) => [name, moveElement])),
+  smove: moveMember,
+  rename,
+  renamenx: rename,
+  msetnx: setIfAll,
+  msetex: setIfAll,
+  'json.mset': setDocuments,
+  xread: readStreams,
+  xreadgroup: readStreams,
+  sort,
+  sort_ro: sort,
+}
+
+/** The calls of a command that needs only one round, and how their replies become its own. */
+export interface Step {
+  readonly calls: readonly Call[]
+  readonly merge: (replies: readonly Buffer[]) => Buffer
+}
+
+/** Null if the command needs a plan. With `masters`, an MGET has one call for each master, which only a peek takes. */
+export function stepOf(p: Planner, queued: QueuedCommand, masters?: ArrayLike<number>): Step | null {
+  const {command, request} = queued
+  const {bits, fullName} = command
+  if ((bits & RUNS_SCRIPT) !== 0 || fullName in WHOLE_PLANS) return null
+  // A later try would have lost its watches.
+  if (fullName === 'unwatch') return {calls: [], merge: () => OK_REPLY}
+  const bucket = (bits & USES_DATABASE) === 0 ? NO_BUCKET : spreadBucketOf(command, request)
+  if (bucket !== MANY_BUCKETS) return {calls: [{bucket: bucket < 0 ? p.home : bucket, request}], merge: ([one]) => one!}
+  if ((bits & IS_DENY_OOM) !== 0 && hasLongKey(queued)) return {calls: [], merge: () => errorReply(ERR_TOO_LONG)}
+  return isSplit(command) && fullName !== 'json.mset'
+    ? splitStep(queued, fullName === 'mget' ? masters : undefined)
+    : null
+}
+
+function splitStep({command, request}: QueuedCommand, masters?: ArrayLike<number>): Step {
+  const {count, piece, merge} = splitRequest(command, request, masters)
+  const calls = Array.from({length: count}, (_, i): Call => {
+    const {bucket, requests} = piece(i)
+    return {bucket, request: requests[0]!}
+  })
+  return {calls, merge: (replies) => Buffer.concat(merge(replies))}
+}
+
+function hasLongKey(queued: QueuedCommand): boolean {
+  return keyPlacesOf(queued).some((i) => queued.request.len[i]! > KEY_BYTES_MAX)
+}
+
+/** For any command but a script. */
+export function* planOf(p: Planner, queued: QueuedCommand, masters?: ArrayLike<number>): Plan {
+  const step = stepOf(p, queued, masters)
+  if (step !== null) return step.merge(yield {calls: step.calls, isLast: true})
+  const {fullName} = queued.command
+  return yield* (WHOLE_PLANS[fullName] ?? PLANS[fullName] ?? onCopies)(p, queued)
+}
+
+/** LMOVE and its like: a look at the element, a push and a pop, in the order of Redis' notifications. */
+function* moveElement(p: Planner, queued: QueuedCommand): Plan {
+  const [, source, target, from, to] = wordsOf(queued.request) as [Buffer, Buffer, Buffer, Buffer, Buffer]
+  const isFixed = queued.command.fullName.endsWith('rpoplpush')
+  const [popsLeft, pushesLeft] = isFixed ? [false, true] : [isWord(from, 'LEFT'), isWord(to, 'LEFT')]
+  const look = {...onKey('LINDEX', source, popsLeft ? '0' : '-1'), isQuiet: true}
+  const calls = [withoutKeys(p, queued, look.bucket), look, {...onKey('LLEN', target), isQuiet: true}]
+  const [nothing, found, length] = (yield {calls}) as [Buffer, Buffer, Buffer]
+  const element = bulkOf(found)
+  if (isErrorReply(nothing) || isNull(found)) return nothing
+  if (element === null || isErrorReply(length)) return element === null ? found : length
+  const push = onKey(pushesLeft ? 'LPUSH' : 'RPUSH', target, element)
+  yield {calls: [push, onKey(popsLeft ? 'LPOP' : 'RPOP', source)], isLast: true}
+  return found
+}
+
+function* moveMember(_: Planner, {request}: QueuedCommand): Plan {
+  const [, source, target, member] = wordsOf(request) as [Buffer, Buffer, Buffer, Buffer]
+  if (target.length > KEY_BYTES_MAX || member.length > KEY_BYTES_MAX) return errorReply(ERR_TOO_LONG)
+  const looks = [onKey('EXISTS', source), onKey('SISMEMBER', source, member), onKey('SCARD', target)]
+  const replies = yield {calls: looks.map((call) => ({...call, isQuiet: true}))}
+  if (replies[0]!.equals(ZERO)) return ZERO
+  const error = replies.find(isErrorReply)
+  if (error !== undefined || replies[1]!.equals(ZERO)) return error ?? ZERO
+  yield {calls: [onKey('SREM', source, member), onKey('SADD', target, member)], isLast: true}
+  return ONE
+}
+
+/** MSETNX, and MSETEX, which may ask for NX or XX. */
+function* setIfAll(p: Planner, queued: QueuedCommand): Plan {
+  const words = wordsOf(queued.request)
+  const places = keyPlacesOf(queued)
+  const isNx = queued.command.fullName === 'msetnx'
+  if (isNx && words.length % 2 === 0) return errorReply("ERR wrong number of arguments for 'msetnx' command")
+  if (places.at(-1)! + 1 === words.length) return errorReply(ERR_SYNTAX)
+  const options = isNx ? ['NX'] : words.slice(places.at(-1)! + 2)
+  const has = (word: string): boolean => options.some((one) => isWord(Buffer.from(one), word))
+  const looks = has('NX') || has('XX') ? places.map((i) => ({...onKey('EXISTS', words[i]!), isQuiet: true})) : []
+  const trial = callOf(p.home, ['MSETEX', '1', p.temporary(p.home), '', ...options])
+  const [verdict, ...found] = yield {calls: [trial, ...looks]}
+  if (isErrorReply(verdict!)) return verdict!
+  if (found.some((one) => one.equals(has('NX') ? ONE : ZERO))) return ZERO
+  const calls = Array.from(
+    Map.groupBy(places, (i) => bucketOfKey(words[i]!)),
+    ([bucket, own]) =>
+      callOf(bucket, ['MSETEX', `${own.length}`, ...own.flatMap((i) => words.slice(i, i + 2)), ...options]),
+  )
+  yield {calls, isLast: true}
+  return ONE
+}
+
+/** JSON.MSET changes nothing if one path fails. Among other commands it is therefore tried on copies first. */
+function* setDocuments(p: Planner, queued: QueuedCommand): Plan {
+  const problem = triplesProblem(queued.request)
+  if (problem !== null) return errorReply(problem)
+  if (!p.isAlone) {
+    const trial = yield* runOnCopies(p, queued, p.home, () => true)
+    if (isErrorReply(trial)) return trial
+  }
+  const error = (yield {calls: splitStep(queued).calls, isLast: true}).find(isErrorReply)
+  if (error !== undefined) throw new Refusal(error.toString('latin1', 1, error.length - 2))
+  return OK_REPLY
+}
