@@ -56,6 +56,7 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   if (!options.kinds && !options.injectedBugs && options.level === undefined) kinds.push('json', 'search')
   const isOpen = options.isStandalone === undefined && options.level === undefined
   const {isSpread = isOpen && isStandalone && seed % 13 < 6} = options
+  if (isSpread && !options.kinds && !kinds.includes('transfer')) kinds.push('transfer')
   // A run that names its faults or a bug is about those alone.
   const {hasFences = isOpen && isStandalone && !options.faults && !options.injectedBugs && seed % 17 < 11} = options
   const simulation = new Simulation({fullness: fullnessOf(chosen), ...chosen, isStandalone, isSpread, hasFences, kinds})

@@ -10,6 +10,8 @@ import {runScenario} from '../../../src/verify/sim/scenario.ts'
 import {backup} from './scenarios/backup.scenario.ts'
 import {batches} from './scenarios/batches.scenario.ts'
 import {busy} from './scenarios/busy.scenario.ts'
+import {commitBugs} from './scenarios/commit-bugs.scenario.ts'
+import {crossing} from './scenarios/crossing.scenario.ts'
 import {cutOff} from './scenarios/cut-off.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
@@ -65,6 +67,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'forwarded batches': batches,
   'batches of outside senders': outside,
   'the spread database': spread,
+  'transactions over several buckets': crossing,
   lanes,
   search,
   fences,
@@ -76,7 +79,21 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 }
 
 /** `.ci/run` has time for a sample of these families. */
-const SAMPLED = [knownBugs, stops, lastDisk, memory, leases, cutOff, batches, outside, spread, lanes, search, fences]
+const SAMPLED = [
+  knownBugs,
+  stops,
+  lastDisk,
+  memory,
+  leases,
+  cutOff,
+  batches,
+  outside,
+  spread,
+  crossing,
+  lanes,
+  search,
+  fences,
+]
 const SAMPLE_ONE_IN = 8
 
 const wanted = process.env['SCENARIO']
@@ -169,6 +186,7 @@ describe('the scenarios themselves', () => {
     ['index-misses-undo', search.slice(2, 3)],
     ['receipt-outlives-copy', batches.slice(2, 3)],
     ['handover-evicts', memory.slice(0, 1)],
+    ...commitBugs.map(([bug, scenario]): [InjectedBug, Scenario[]] => [bug, [scenario]]),
   ])('the injected bug %s is found by one of those that should', (plant, scenarios) => {
     const finder = scenarios.find((scenario) => {
       const options = {...scenario.options, injectedBugs: new Set([plant])}

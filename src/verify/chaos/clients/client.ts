@@ -19,7 +19,7 @@ import {ClientError, isOutcomeUnknown} from '../../../client/errors.ts'
 import {bucketOf} from '../../../client/routing/key-bucket.ts'
 import {isError, isList, replyText} from '../../../client/protocol/reply.ts'
 import {parseMoved} from '../../../client/routing/slot-map.ts'
-import {bucketOfUnit, databaseOf, unitOf, withoutTags} from '../../workload/databases.ts'
+import {bucketOfUnit, databaseOf, unitOf, withoutTags, unitsOf} from '../../workload/databases.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import {Dialler, errorsIn, type DiallerOptions, type Errand} from './dialler.ts'
 import type {Prng} from '../../../base/prng.ts'
@@ -214,7 +214,8 @@ export class ChaosClient implements WorkClient {
   #begin(key: string): number {
     this.#unit = unitOf(key, this.#options.ports?.isSpread)
     const bucket = this.#isStandalone ? bucketOfUnit(this.#unit) : bucketOf(key)
-    this.#errand = {bucket}
+    // A transaction over several buckets may wait for another one, whose nodes can be any.
+    this.#errand = {bucket: unitsOf(key, this.#options.ports?.isSpread).length > 1 ? EVERY_BUCKET : bucket}
     return this.#isStandalone ? databaseOf(key) : bucket
   }
 
@@ -260,7 +261,7 @@ export class ChaosClient implements WorkClient {
 
   /** Sends the requests on this connection, after `ahead` if given, and classifies the replies. */
   async #ask(connection: Connection, requests: readonly Request[], ahead?: Request): Promise<Answer | Elsewhere> {
-    const named = this.#isStandalone && this.#unit < SPREAD_TAG ? requests.map(withoutTags) : requests
+    const named = this.#isStandalone ? requests.map((one) => withoutTags(one, this.#unit >= SPREAD_TAG)) : requests
     const sent = ahead ? [ahead, ...named] : named
     let replies: readonly WireReply[]
     try {

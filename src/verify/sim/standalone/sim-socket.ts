@@ -85,9 +85,10 @@ export class SimSocket implements Outlet {
       then(outcome, replies, this.node.id.slice(0, 4))
     }
     this.#schedule.after(TIMEOUT_MS, () => finish('unknown', []))
-    this.#asked.push({requests, finish, at: this.#schedule.now, isExcused: this.#excuse(requests)})
+    const sent = requests.map((request) => withoutTags(request, this.isSpread))
+    this.#asked.push({requests, finish, at: this.#schedule.now, isExcused: this.#excuse(sent)})
     this.#owner.waiting.add(this)
-    if (this.#unsent.push(Buffer.concat((this.isSpread ? requests : requests.map(withoutTags)).map(encode))) > 1) return
+    if (this.#unsent.push(Buffer.concat(sent.map(encode))) > 1) return
     this.#schedule.after(NETWORK_MS, () => {
       const bytes = Buffer.concat(this.#unsent.splice(0))
       this.node.turn(() => this.#connection.receiveForwarded(bytes, 0, bytes.length))

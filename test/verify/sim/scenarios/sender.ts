@@ -83,7 +83,7 @@ export class Sender {
     const requests = lines.map((line): Request => (typeof line === 'string' ? line.split(' ') : line))
     this.#isBlocking = /^(BL|XREAD)/.test(requests[0]![0]!)
     this.#requests = requests.map(encode)
-    this.#queued = lines[0] === 'MULTI' ? this.#requests.splice(0, lines.length - 1) : []
+    this.#queued = requests[0]![0] === 'MULTI' ? this.#requests.splice(0, lines.length - 1) : []
   }
 
   /** The bytes of the next attempt. */
@@ -118,9 +118,12 @@ export class Sender {
     if (!isDeepStrictEqual(last, wanted)) stage.sim.violated(`got ${JSON.stringify(last).slice(0, 200)}`)
   }
 
+  get isAnswered(): boolean {
+    return this.line.replies.length === this.#queued.length + this.#requests.length
+  }
+
   *readAttempt(): Script {
-    const count = this.#queued.length + this.#requests.length
-    yield this.#route.stage.must('the attempt has its replies', () => this.line.replies.length === count, SERVED_MS)
+    yield this.#route.stage.must('the attempt has its replies', () => this.isAnswered, SERVED_MS)
     this.#read(this.line.replies.splice(0).slice(this.#queued.length))
   }
 

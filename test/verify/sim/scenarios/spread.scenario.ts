@@ -16,7 +16,7 @@ import type {Reply} from '../../../../src/verify/workload/types.ts'
 export const SPREAD = {...OPTIONS, isSpread: true, buckets: 100}
 
 /** The route's master has the keys `a` and `b`, in two buckets. Another node has `c`, and the entry node has `d`. */
-interface Cast {
+export interface Cast {
   readonly route: Route
   readonly client: Client
   /** Gives these one-letter keys their real names. `*` is a missing key in each bucket. */
@@ -32,7 +32,6 @@ interface Case {
   readonly values: readonly Reply[]
 }
 
-/** Long enough to be tried master by master. */
 const LONG_MGET = `MGET${' a b c d'.repeat(3)}`
 const QUEUED = ['OK', 'QUEUED', 'QUEUED', 'QUEUED']
 const CASES: Readonly<Record<string, Case>> = {
@@ -75,13 +74,16 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 }
 
-export function* open(stage: Stage): Generator<Step, Cast, void> {
+export function* open(stage: Stage, mode: 'split' | 'atomic' = 'split'): Generator<Step, Cast, void> {
   const route = new Route(stage, 0)
   const {master, entry} = route
   const of = (isWanted: (node: number) => boolean): number[] =>
     stage.sim.bucketsInPlay.filter((bucket) => isWanted(stage.nodeOf(stage.map.master[bucket]!)))
   const [a, b] = of((node) => node === master) as [number, number]
-  const buckets = {a, b, c: of((node) => node !== master && node !== entry)[0]!, d: of((node) => node === entry)[0]!}
+  const others = of((node) => node !== master && node !== entry)
+  const isApart = (bucket: number): boolean =>
+    stage.map.copies(bucket).every((one) => !stage.map.copies(a).includes(one))
+  const buckets = {a, b, c: others.find(isApart) ?? others[0]!, d: of((node) => node === entry)[0]!}
   const missing = of(() => true)
     .map((bucket) => `missing${keyOfBucket(bucket)}`)
     .join(' ')
@@ -89,7 +91,7 @@ export function* open(stage: Stage): Generator<Step, Cast, void> {
     lines.map((line) =>
       line.replace(/\b[a-d]\b/g, (letter) => `k${keyOfBucket(buckets[letter as 'a'])}`).replace('*', missing),
     )
-  for (const node of stage.sim.running()) node.engine.databases.spreadTransactions = 'split'
+  for (const node of stage.sim.running()) node.engine.databases.spreadTransactions = mode
   yield* route.client.call(named(['MSET a 1 b 1 c 1 d 1'])[0]!, 'OK')
   return {route, client: route.client, named, bucketOf: (letter) => buckets[letter]}
 }
