@@ -12,6 +12,7 @@ import {OP_EXPIRE_AT, OP_RECEIPT} from '../../record/op.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {KeyType} from '../../core/storage/types/type.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
+import {isIntentAt} from '../../record/intent.ts'
 
 /** Any fixed seed will do: the hashes never leave this process, and a log's keys are not chosen to collide under it. */
 const SEED = 0x6b76
@@ -38,8 +39,8 @@ export class BucketStore {
     this.#replay = new Replay(this.effects)
   }
 
-  apply(record: RecordCursor): void {
-    if (record.op === OP_RECEIPT) return
+  apply(record: RecordCursor, keepsIntents = false): void {
+    if (record.op === OP_RECEIPT && !(keepsIntents && isIntentAt(record.buf, record.recordOff))) return
     this.#replay.apply(record)
     this.effects.keyspace.collect(COLLECT_ALL)
   }
@@ -88,6 +89,8 @@ export class BucketStore {
     for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
       keyspace.clearBucket(bucket)
     }
+    keyspace.intents.prepared.clear()
+    keyspace.intents.decisions.clear()
     while (keyspace.hasGarbage) keyspace.collect(COLLECT_ALL)
     this.effects.epoch.fill(0)
     this.effects.seq.fill(0)

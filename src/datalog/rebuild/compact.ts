@@ -158,6 +158,8 @@ async function appendSnapshots(
   try {
     const {outline, summary} = rebuilt
     assert(outline !== null, 'a log has an outline')
+    // The node that owns the log ends its unfinished transactions when it starts.
+    rebuilt.deciders = []
     if (options.dropsTombstones) rebuilt.ignoredOp = OP_DELETE
     const snapshots = new SnapshotAppender(writer, outline, failure, options)
     await snapshots.append(rebuilt)
@@ -247,15 +249,10 @@ class SnapshotAppender {
       const {from, to} = bucketsOf(partition)
       const buckets = Array.from({length: to - from}, (_, i) => from + i).filter((bucket) => known.has(bucket))
       const store = await rebuilt.load(partition)
-      this.#lines(
-        LOG_SNAPSHOT_BEGIN,
-        buckets.filter((bucket) => store.count(bucket) === 0),
-      )
-      this.#lines(
-        LOG_SNAPSHOT_END,
-        buckets.filter((bucket) => store.count(bucket) === 0),
-      )
-      for (const bucket of buckets) if (store.count(bucket) > 0) await this.#snapshot(store, bucket)
+      const isBlank = (bucket: number): boolean => store.effects.keyspace.isBlank(bucket)
+      this.#lines(LOG_SNAPSHOT_BEGIN, buckets.filter(isBlank))
+      this.#lines(LOG_SNAPSHOT_END, buckets.filter(isBlank))
+      for (const bucket of buckets) if (!isBlank(bucket)) await this.#snapshot(store, bucket)
     }
   }
 

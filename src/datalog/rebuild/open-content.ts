@@ -127,7 +127,11 @@ async function openLog(path: string): Promise<Content> {
       }
     },
     rebuild: async (options) => {
-      const rebuilt = await rebuildLog(reader, {...options, without: options.acceptsStale ? [] : stale})
+      const rebuilt = await rebuildLog(reader, {
+        isOnlySource: true,
+        ...options,
+        without: options.acceptsStale ? [] : stale,
+      })
       try {
         if (!options.mayBeEmpty && stale.length > 0 && rebuilt.summary.known.length === 0) throw onlyStale(path)
         if (!options.mayBeEmpty) requireContent(rebuilt, path, options.until)

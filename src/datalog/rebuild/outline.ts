@@ -26,6 +26,7 @@ import {
 import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../../record/log-position.ts'
 import {damaged, GroupReader} from '../groups.ts'
 import {decodeCatalog, isCatalogNote, type RecordedCatalog} from '../../record/catalog.ts'
+import {TornEnd} from './transactions.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {Cuts} from './cuts.ts'
 import type {Group} from '../groups.ts'
@@ -78,6 +79,7 @@ export class LogOutline {
   firstWholeTime = NEVER
   /** Undefined: an older kv wrote the log, and there never were functions. */
   catalog: RecordedCatalog | undefined
+  readonly tornEnd = new TornEnd()
 
   readonly #options: OutlineOptions
   readonly #reader = new GroupReader()
@@ -161,6 +163,7 @@ export class LogOutline {
     const positions = this.#positions
     const isLate = group.time > (this.#options.until ?? NEVER)
     this.records += group.count
+    this.tornEnd.take(group, entry.time)
     for (let i = 0; i < group.count; i++) {
       const bucket = group.bucket[i]!
       if (isLate) this.#hasPassedUntil[bucket] = 1
@@ -264,6 +267,7 @@ export class LogOutline {
 
   #endSnapshot(entry: LoggedEntry, bucket: number): void {
     this.firstWholeTime = Math.min(this.firstWholeTime, entry.time)
+    this.tornEnd.reach(bucket, entry.time)
     if (this.#isLate(entry, bucket)) return
     this.begin[bucket] = this.#begun[bucket]!
     this.whole[bucket] = this.entries

@@ -13,6 +13,7 @@ import {assert} from '../../base/assert.ts'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {RecordCursor} from '../../record/codec.ts'
+import {ContentIntents} from './transactions.ts'
 import type {FileHandle} from 'node:fs/promises'
 
 /** Bytes gathered before one write to a partition file; each file has such a buffer. */
@@ -41,6 +42,7 @@ interface Partition {
 }
 
 export class PartitionFiles {
+  readonly intents = new ContentIntents()
   readonly #folder: string
   readonly #partitions: Partition[] = Array.from({length: REBUILD_PARTITIONS}, () => ({
     ...{file: null, buffer: null, used: 0, size: 0, records: 0},
@@ -70,6 +72,7 @@ export class PartitionFiles {
     const number = partitionOf(bucket)
     const partition = this.#partitions[number]!
     const size = end - off
+    this.intents.take(bucket, buf, off, end)
     partition.records++
     partition.buffer ??= Buffer.allocUnsafeSlow(REBUILD_WRITE_BYTES)
     if (partition.used + size > REBUILD_WRITE_BYTES) {

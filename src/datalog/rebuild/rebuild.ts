@@ -18,7 +18,7 @@ import {findCuts, type CutChoice} from './cuts.ts'
 import {removedMeanwhile} from '../log-errors.ts'
 import {LogPasses, type Watching} from './log-passes.ts'
 import {BUCKET_UNFINISHED, BUCKET_UNKNOWN, isAfter, NEVER, outlineLog} from './outline.ts'
-import {bucketsOf, PartitionFiles} from './partition-files.ts'
+import {bucketsOf, partitionOf, PartitionFiles} from './partition-files.ts'
 import {UndoPicker, type Aftermath, type UndoPicking} from './undo-picker.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {LogOutline} from './outline.ts'
@@ -39,6 +39,8 @@ export interface RebuildOptions extends Picking, Watching {
   readonly onDamage?: ((damage: LogDamage) => void) | undefined
   /** Buckets that count as unknown, whatever the log has of them. */
   readonly without?: readonly number[]
+  /** The log is the only source. If it has all buckets, its content ends before a transaction that it has in part. */
+  readonly isOnlySource?: boolean
   /** Folder for temporary files; default that of the system. */
   readonly tempFolder?: string | undefined
 }
@@ -84,6 +86,8 @@ export class Rebuilt {
   #store: BucketStore | null = null
   /** Injected bug `compact-drops-tombstone`: an op that `load` passes over. */
   ignoredOp = -1
+  /** The sources whose decisions finish this one's prepared buckets. Without any, the content keeps its intents. */
+  deciders: readonly Rebuilt[] = [this]
 
   constructor(summary: RebuildSummary, outline: LogOutline | null, files: PartitionFiles, origin: Origin) {
     this.origin = origin
@@ -107,15 +111,18 @@ export class Rebuilt {
     const store = this.#store
     store.clear()
     const {ignoredOp} = this
-    await this.#files.read(partition, (record) => {
-      if (record.op !== ignoredOp) store.apply(record)
+    const keepsIntents = this.deciders.length === 0
+    await this.each(partition, (record) => {
+      if (record.op !== ignoredOp) store.apply(record, keepsIntents)
     })
     return store
   }
 
   /** Calls `visit` with each record of the partition, in order. Errors: E_TEMP_FILE. */
-  each(partition: number, visit: (record: RecordCursor) => void): Promise<void> {
-    return this.#files.read(partition, visit)
+  async each(partition: number, visit: (record: RecordCursor) => void): Promise<void> {
+    const deciders = this.deciders.map((one) => one.#files.intents)
+    await this.#files.read(partition, visit)
+    this.#files.intents.eachOwed(deciders, (bucket) => partitionOf(bucket) === partition, visit)
   }
 
   /** Removes the temporary files. Never throws. */
@@ -157,7 +164,8 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
   const files = await PartitionFiles.create(options.tempFolder)
   try {
     const undo = cuts && options.undo && new UndoPicker(outline, files, cuts, before, options.undo)
-    const picker = undo ?? new ContentPicker(outline, files, {until, buckets}, cuts)
+    const picker =
+      undo ?? new ContentPicker(outline, files, {until: cuts ? until : lastTimeOf(outline, options), buckets}, cuts)
     await spreadRecords(passes, outline, files, picker, options)
     const summary = {...summaryOf(outline, picker.applied, buckets), damages, ...(undo && {aftermath: undo})}
     return new Rebuilt(summary, outline, files, outline)
@@ -165,6 +173,11 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
     await files.close()
     throw error
   }
+}
+
+function lastTimeOf(outline: LogOutline, {until = NEVER, isOnlySource}: RebuildOptions): number {
+  const isOfCluster = isOnlySource === true && !outline.begin.includes(NEVER)
+  return isOfCluster ? Math.min(until, outline.tornEnd.wholeUntil(outline.lastTime)) : until
 }
 
 /** Reads the log again, from where its content begins. */

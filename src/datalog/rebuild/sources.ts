@@ -3,6 +3,7 @@ import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {openContent, pathsIn, type Content} from './open-content.ts'
+import type {Rebuilt} from './rebuild.ts'
 import type {Survey} from './rebuild-file.ts'
 
 export const NO_SOURCE = -1
@@ -44,6 +45,14 @@ export async function withSources<T>(paths: readonly string[], work: (sources: C
 export function staleAmong(sources: readonly Content[], missing: readonly number[]): number[] {
   const stale = new Set(sources.flatMap((source) => source.stale ?? []))
   return missing.filter((bucket) => stale.has(bucket))
+}
+
+/**
+ * Like `chooseNewest`, for sources that are then read together: one may have the decision that another's bucket needs.
+ */
+export function joinSources(all: readonly Rebuilt[]): Choice {
+  for (const rebuilt of all) rebuilt.deciders = all
+  return chooseNewest(all)
 }
 
 /** A later epoch wins over any seq, because a deposed master's further writes were never acknowledged. */

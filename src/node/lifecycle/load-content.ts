@@ -11,7 +11,7 @@ import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isReceipt} from '../../record/receipt.ts'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
-import {chooseNewest, staleAmong, withSources, type Choice} from '../../datalog/rebuild/sources.ts'
+import {joinSources, staleAmong, withSources, type Choice} from '../../datalog/rebuild/sources.ts'
 import {KvError} from '../../errors.ts'
 import {isRedisPath} from '../../redis-files/locate.ts'
 import {savefileExists} from '../../savefile/savefile.ts'
@@ -24,6 +24,7 @@ import type {Content} from '../../datalog/rebuild/open-content.ts'
 import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
 import {tagUsersOf} from '../../base/keys/key-owner.ts'
 import {ownersIn, type RecordedCatalog} from '../../record/catalog.ts'
+import {isOfDecision} from '../../record/intent.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
 
@@ -54,9 +55,11 @@ export async function loadContent(
   return withSources(load, async (sources) => {
     const all: Rebuilt[] = []
     const acceptsStale = options.acceptsLoss ?? false
+    const isOnlySource = sources.length === 1
     try {
-      for (const source of sources) all.push(await source.rebuild({mayBeEmpty: sources.length > 1, acceptsStale}))
-      const choice = chooseNewest(all)
+      for (const source of sources)
+        all.push(await source.rebuild({mayBeEmpty: !isOnlySource, isOnlySource, acceptsStale}))
+      const choice = joinSources(all)
       if (!options.acceptsLoss || choice.missing.length === BUCKET_COUNT) refuseMissing(path, choice.missing, sources)
       if (!options.acceptsLoss) refuseOld(path, choice)
       const stale = sources.flatMap(
@@ -67,7 +70,7 @@ export async function loadContent(
       const {catalog} = all[choice.newest]!
       const isOlderLog = sources[choice.newest]!.kind === 'log' && catalog?.needsPassword === undefined
       if (isFounder) refuseOpening(engine, options, {path, catalog, isOlderLog}, log)
-      const expired = await apply(engine, all, choice)
+      const expired = await apply(engine, all, choice, isFounder)
       if (isFounder) {
         requireFit(engine, path, `Raise the limit, or start an empty cluster with enough nodes for kv restore ${path}`)
         requireDatabases(engine, catalog, path)
@@ -75,7 +78,7 @@ export async function loadContent(
       }
       const asOf = new Date(Math.max(...all.map(({summary}) => summary.lastTime))).toISOString()
       log.info({path, keys: engine.keyspace.keyCount, expired, asOf}, 'content loaded')
-      warnOfAge(log, choice, isOlderLog && sources.length === 1)
+      warnOfAge(log, choice, isOlderLog && isOnlySource)
       return {unknown: choice.missing, catalog: isFounder ? withOwnConfig(engine, options, catalog, log) : catalog}
     } finally {
       for (const rebuilt of all) await rebuilt.close()
@@ -97,12 +100,13 @@ function isOfRedis({load = [], hasClusterKeys, skipsUnsupported}: NodeOptions): 
 }
 
 /** Applies each bucket's records from its chosen source. Returns how many keys had already expired. */
-async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice): Promise<number> {
+async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice, isFounder: boolean): Promise<number> {
   const replay = new Replay(engine.effects)
   for (const [index, rebuilt] of all.entries()) {
     for (let partition = 0; partition < REBUILD_PARTITIONS; partition++) {
       await rebuilt.each(partition, (record) => {
-        if (sourceOf[record.bucket] !== index || isReceipt(record)) return
+        // The cluster's other buckets may be waiting for a decision of a lost one.
+        if (sourceOf[record.bucket] !== index || (isReceipt(record) && (isFounder || !isOfDecision(record)))) return
         replay.apply(record)
         // Free deleted values after each record, because a log may contain many versions of a large key.
         engine.keyspace.collect(Number.MAX_SAFE_INTEGER)

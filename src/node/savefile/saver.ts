@@ -2,8 +2,8 @@
  * Writes and loads savefiles. It writes the buckets' snapshots in slices between turns of the loop, and loads a file at
  * startup.
  *
- * For each bucket, a file holds the snapshot and the changes made while it was taken, so each bucket is complete and
- * consistent. At a graceful stop nothing changes any more, so the file is the exact state of the node.
+ * For each bucket, a file holds the snapshot and all changes from its beginning until the file ends (later-changes.ts).
+ * At a graceful stop nothing changes any more, so the file is the exact state of the node.
  *
  * A savefile is final only when a cluster ends. While other nodes are alive, or are down with buckets that only they
  * have, a stop writes a snapshot and the node stays a member. A final file would let it create a second cluster.
@@ -21,6 +21,7 @@ import {Replay} from '../../core/storage/changes/replay.ts'
 import {ROLE_FOREIGN} from '../../core/cluster/replication/roles.ts'
 import {nameOfKept, KeptSavefiles, SavedBuckets} from './kept-savefiles.ts'
 import {loadSavefile, markUsed, SavefileWriter, savefileExists} from '../../savefile/savefile.ts'
+import {LaterChanges} from './later-changes.ts'
 import type {NodeId} from '../../base/brand.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {NodeLog} from '../log.ts'
@@ -167,8 +168,17 @@ export class Saver {
     const engine = this.#engine
     const {epoch, seq} = engine.effects
     const writer = new RecordWriter()
+    using later = new LaterChanges(engine)
+    const counts = new Float64Array(BUCKET_COUNT)
+    const count = (bucket: number): void => {
+      counts[bucket] = engine.keyspace.bucketCount(bucket)
+      saved.note(bucket, engine.effects.settledSeq(bucket), counts[bucket] > 0)
+    }
+    const drain = async (above: number): Promise<void> => {
+      later.moveTo(writer)
+      await this.#drain(file, writer, above)
+    }
     writer.chain(file.previous)
-    let keys = 0
     let left = RECORDS_PER_TURN
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       if (!this.#isSaved(bucket)) continue
@@ -177,7 +187,7 @@ export class Saver {
       const masterEpoch = epoch[bucket]!
       // A busy bucket needs a snapshot even if it is blank: a long script or transaction may have emptied it for now.
       const hasSnapshot = !engine.keyspace.isBlank(bucket) || engine.effects.isBusy(bucket)
-      if (hasSnapshot) left = await this.#writeSnapshot(file, writer, bucket, left)
+      if (hasSnapshot) left = await this.#writeSnapshot(writer, bucket, left, drain)
       if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== masterEpoch) {
         // The bucket got another master meanwhile, whose changes the snapshot lacks. Epoch 0 marks it as missing from
         // the file (`LoadResult.epochs`).
@@ -185,14 +195,15 @@ export class Saver {
         continue
       }
       // The snapshot has just finished, so the bucket's current key count and seq describe it exactly.
-      const count = engine.keyspace.bucketCount(bucket)
-      saved.note(bucket, seq[bucket]!, count > 0)
-      keys += count
+      count(bucket)
+      later.follow(bucket)
       left -= 0.2
-      if (writer.pendingBytes > APPEND_BYTES) await this.#drain(file, writer, APPEND_BYTES)
+      if (writer.pendingBytes > APPEND_BYTES) await drain(APPEND_BYTES)
     }
+    later.moveTo(writer)
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (later.isCurrent(bucket)) count(bucket)
     await this.#drain(file, writer, 0)
-    return keys
+    return counts.reduce((sum, keys) => sum + keys)
   }
 
   #isSaved(bucket: number): boolean {
@@ -207,7 +218,12 @@ export class Saver {
   }
 
   /** `budget` is the number of records that may still be written in this turn. Returns the remaining budget. */
-  async #writeSnapshot(file: SavefileWriter, writer: RecordWriter, bucket: number, budget: number): Promise<number> {
+  async #writeSnapshot(
+    writer: RecordWriter,
+    bucket: number,
+    budget: number,
+    drain: (above: number) => Promise<void>,
+  ): Promise<number> {
     const {effects, parking} = this.#engine
     const snapshot = new BucketSnapshot(effects, bucket, writer)
     let isParked = false
@@ -219,7 +235,7 @@ export class Saver {
           if (isParked) parking.park(bucket)
           else parking.unpark(bucket)
         }
-        await this.#drain(file, writer, 0)
+        await drain(0)
         left = RECORDS_PER_TURN
       }
       return left

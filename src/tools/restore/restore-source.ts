@@ -8,7 +8,7 @@ import {tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG, tagOfDatabase} from '../../base/spread.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {formatPosition} from '../../record/log-position.ts'
-import {chooseNewest, withSources} from '../../datalog/rebuild/sources.ts'
+import {joinSources, withSources} from '../../datalog/rebuild/sources.ts'
 import {rebuildDatabase} from '../replay/database.ts'
 import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
@@ -94,7 +94,7 @@ async function readAll(contents: readonly Content[], choice: SourceChoice, all: 
   const {database, until, before} = choice
   refuseUnfit(contents, choice)
   for (const content of contents) all.push(await rebuild(content, choice, contents))
-  const {sourceOf, unfinished, newest, ...chosen} = chooseNewest(all)
+  const {sourceOf, unfinished, newest, ...chosen} = joinSources(all)
   // A flush skips empty buckets, so only those without a snapshot count as missing.
   const missing = before ? all[0]!.summary.unknown : chosen.missing
   const {catalog} = all[newest]!
@@ -118,7 +118,7 @@ function rebuild(content: Content, choice: SourceChoice, contents: readonly Cont
   if (before) return content.rebuild({...options, before: {...before, acceptsLoss}, undo})
   return contents.length === 1
     ? rebuildDatabase(content, database, options)
-    : content.rebuild({...options, mayBeEmpty: true})
+    : content.rebuild({...options, mayBeEmpty: true, isOnlySource: false})
 }
 
 function requireOfDatabase({before, database}: SourceChoice, tag: number): void {
