@@ -12,7 +12,7 @@ import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {counted} from '../../src/tools/text/units.ts'
 
 export default class DatabaseCheck extends BaseCommand {
-  static override summary = 'Watch a database, and list the requests that would differ if it were spread.'
+  static override summary = 'Watch a database, and list the requests that would be slower or differ if it were spread.'
   static override description = prose`
     It uses MONITOR, which slows the database down, and it sees only what clients send meanwhile. So run it while the application does all its
     kinds of work. Ctrl-C ends it early, with the result so far. It exits 1 if a request would be refused.
@@ -34,8 +34,7 @@ export default class DatabaseCheck extends BaseCommand {
       untilInterrupted((signal) => watchTraffic({link, database, ms, signal, onProgress})),
     ).finally(() => progress.done())
     this.print(checkText(database, traffic, this.style, this.columns))
-    if (traffic.findings.some(({effect}) => effect === 'refused' || effect === 'needs-setting'))
-      this.setExit(EXIT.failed)
+    if (traffic.findings.some(({effect}) => effect === 'refused')) this.setExit(EXIT.failed)
     return checkJson(database, traffic)
   }
 }

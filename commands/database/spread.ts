@@ -22,7 +22,7 @@ export default class DatabaseSpread extends BaseCommand {
   static override summary = 'Spread one database over all nodes and cores.'
   static override description = prose`
     An ordinary database lives on one node. The spread database shows the keys of the cluster port, so it grows with the cluster.
-    A cluster can have one. It refuses most requests whose keys are in several buckets: ask \`kv database check\` first.
+    A cluster can have one. Requests whose keys are in several buckets get slower: \`kv database check\` lists them.
 
     An empty database is spread at once. Otherwise its keys are copied, and until that has finished it takes no writes:
     they wait for the first four seconds, and then get TRYAGAIN. Reads go on. The command first estimates that time.

@@ -95,7 +95,6 @@ export interface ShardReport {
   readonly applied: number
   /** Bytes after `applied` that are only a part of a command or transaction. */
   readonly incomplete?: number
-  readonly crossing?: Crossing | undefined
   /** The token of the last hold or verification for which the follower has found all marks in place. */
   readonly checked: string
   /** The problem that the follower is waiting out, or ''. */

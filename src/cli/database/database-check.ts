@@ -26,7 +26,6 @@ export interface WatchOptions {
 
 const EFFECTS: Readonly<Record<Effect, string>> = {
   refused: 'refused',
-  'needs-setting': 'refused, or split',
   'not-atomic': 'not atomic',
   reordered: 'reordered',
   slower: 'slower',
@@ -101,12 +100,7 @@ export function checkText(
   ])
   const has = (wanted: Effect): boolean => findings.some(({effect}) => effect === wanted)
   const advice = [
-    ...(has('refused')
-      ? ['Give the keys of a refused request one hash tag, as in {user:1}:a, or keep this database ordinary.']
-      : []),
-    ...(has('needs-setting')
-      ? ['If those transactions need not be atomic: kv config set spread-transactions split']
-      : []),
+    ...(has('refused') ? ['Change the refused requests, or keep this database ordinary.'] : []),
     ...(has('reordered')
       ? [
           'In a pipeline, plain requests for different buckets run in parallel. If another client relies on their order, give the keys one hash tag.',
@@ -114,7 +108,9 @@ export function checkText(
         ]
       : []),
     ...(has('slower')
-      ? ['In a pipeline, a push or script waits for the requests before it, unless they all have its hash tag.']
+      ? [
+          'The slower requests work unchanged. To make a frequent one faster, give its keys one hash tag, as in {user:1}:a.',
+        ]
       : []),
   ]
   return [

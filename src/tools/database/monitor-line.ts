@@ -18,14 +18,10 @@ export interface Seen {
   readonly target: {readonly database: number; readonly key: string} | null
   /** The two databases of SWAPDB. */
   readonly swapped: readonly number[]
-  readonly argumentCount: number
-  /** True if MONITOR has left out the last arguments of a large request. */
-  readonly isCut: boolean
 }
 
 const LINE = /^([\d.]+) \[(\d+) (.+?)\] (".*)$/s
 const WORD = /"((?:[^"\\]|\\.)*)"/gs
-const CUT = /\((\d+) more arguments\)$/
 const ESCAPES: Readonly<Record<string, string>> = {n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b'}
 /** `keyPlaces` would take the first argument of most of these, such as SELECT, for a key. */
 const KEYLESS = new Set(WITHOUT_KEYS.flatMap((names) => names.split(' ')))
@@ -38,7 +34,6 @@ export function parseMonitorLine(line: string): Seen | null {
   if (time === undefined || client === undefined || rest === undefined) return null
   const words = Array.from(rest.matchAll(WORD), ([, text]) => unescaped(text!))
   const name = words[0]!.toLowerCase()
-  const hiddenCount = rest.endsWith(')') ? Number(CUT.exec(rest.slice(-40))?.[1] ?? 0) : 0
   const patterns = name.startsWith('sort') ? optionValues(words, /^(by|get)$/i).filter((one) => one.includes('*')) : []
   const stored = /^(sort|georadius)/.test(name) ? optionValues(words, /^store/i) : []
   return {
@@ -50,8 +45,6 @@ export function parseMonitorLine(line: string): Seen | null {
     loosePattern: patterns.find((pattern) => !TAGGED_PATTERN.test(pattern)),
     target: targetOf(name, words),
     swapped: name === 'swapdb' ? words.slice(1).map(Number) : [],
-    argumentCount: words.length + hiddenCount,
-    isCut: hiddenCount > 0,
   }
 }
 

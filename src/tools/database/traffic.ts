@@ -4,20 +4,14 @@
  */
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, tagOf} from '../../base/database-tag.ts'
-import {
-  SPLIT_ARGUMENTS_MAX,
-  SPLIT_COMMANDS,
-  WAKING_COMMANDS,
-  WHOLE_DATABASE_COMMANDS,
-} from '../../protocol/spread-rules.ts'
+import {HOLDS_ALL_BUCKETS, WAKING_COMMANDS, WHOLE_DATABASE_COMMANDS} from '../../protocol/spread-rules.ts'
 import {parseMonitorLine, type Seen} from './monitor-line.ts'
 
 /**
- *   needs-setting   refused, unless `spread-transactions` is `split`, and then not atomic
- *   reordered       other clients may see the request take effect before the one that was pipelined in front of it
- *   slower          the request keeps its order, and so waits for the one in front of it
+ *   reordered   other clients may see the request take effect before the one that was pipelined in front of it
+ *   slower      the request runs on several masters, or waits for the one in front of it to keep their order
  */
-const EFFECTS = ['refused', 'needs-setting', 'not-atomic', 'reordered', 'slower'] as const
+const EFFECTS = ['refused', 'not-atomic', 'reordered', 'slower'] as const
 export type Effect = (typeof EFFECTS)[number]
 
 export interface TrafficFinding {
@@ -35,13 +29,12 @@ interface Script {
   readonly seen: Seen
   /** A key of the script's bucket. Undefined until the script has declared or used one. */
   key: string | undefined
-  /** True once a finding has counted this run. */
+  /** The effects under which this run has been counted. */
   isRefused: boolean
+  isSlower: boolean
 }
 
 const SCRIPTS = /^(eval|evalsha|fcall)(_ro)?$/
-/** The commands without keys that a split transaction may have. */
-const SPLIT_WITHOUT_KEYS = /^(s?publish|ping|echo|time|lolwut|wait|waitaof)$/
 /** These see or change all buckets, one master after the other. */
 const NOT_AT_ONCE = /^(keys|dbsize|flushdb|flushall)$/
 const SHOWN_KEYS = 2
@@ -84,7 +77,7 @@ export class Traffic {
     const isRefused = database === this.#database ? this.#command(seen, isQueued) : this.#foreignCommand(seen)
     if (SCRIPTS.test(name)) {
       this.#scripts.delete(database)
-      this.#scripts.set(database, {seen, key: keys[0], isRefused})
+      this.#scripts.set(database, {seen, key: keys[0], isRefused, isSlower: keysApart(keys[0], seen) !== null})
     }
     if (database !== this.#database) return
     this.requests++
@@ -125,14 +118,20 @@ export class Traffic {
     const {client, name, keys} = seen
     const what = name.toUpperCase()
     if (this.#refusesName(seen, keys)) return true
-    if (isQueued && WHOLE_DATABASE_COMMANDS.has(name) && name !== 'swapdb')
-      return this.#refuse(`${what} in a transaction or script`, [], client)
+    if (isQueued && WHOLE_DATABASE_COMMANDS.has(name) && name !== 'swapdb') return this.#refusesWhole(name, client)
     if (NOT_AT_ONCE.test(name)) this.#note('not-atomic', `${what} over all buckets`, [], client)
-    const apart = keysApart(keys[0], seen)
+    const apart = isQueued || name === 'watch' || this.#usesOther(seen) ? null : keysApart(keys[0], seen)
     if (apart === null) return false
-    if (!SPLIT_COMMANDS.has(name)) return this.#refuse(`${what} over several buckets`, apart, client)
-    this.#note('not-atomic', `${what} over several buckets`, apart, client)
+    if (name === 'migrate') return this.#refuse(`${what} over several buckets`, apart, client)
+    this.#note('slower', `${what} over several buckets`, apart, client)
     return false
+  }
+
+  /** Judges a command over the whole database that is part of a transaction or script. */
+  #refusesWhole(name: string, client: string): boolean {
+    const isRefused = !HOLDS_ALL_BUCKETS.has(name)
+    this.#note(isRefused ? 'refused' : 'slower', `${name.toUpperCase()} in a transaction or script`, [], client)
+    return isRefused
   }
 
   /** Judges a request in another database, which may put a key into the watched one. */
@@ -155,18 +154,17 @@ export class Traffic {
   }
 
   #refusesCall(script: Script, call: Seen): boolean {
-    const {client, name, database, keys, isCut} = script.seen
+    const {client, name, database} = script.seen
     const what = name.toUpperCase()
     if (database !== this.#database)
       return this.#uses(call) && this.#refuse(`${what} over several databases`, call.keys, client)
-    if (WHOLE_DATABASE_COMMANDS.has(call.name))
-      return this.#refuse(`${call.name.toUpperCase()} in a transaction or script`, [], client)
     if (this.#usesOther(call)) return this.#refuse(`${what} over several databases`, call.keys, client)
+    if (WHOLE_DATABASE_COMMANDS.has(call.name)) return this.#refusesWhole(call.name, client)
     if (this.#refusesName(script.seen, call.keys)) return true
-    if (keys.length === 0 && !isCut && call.keys.length > 0)
-      return this.#refuse(`${what} that uses keys and declares none`, call.keys, client)
-    const apart = keysApart((script.key ??= call.keys[0]), call)
-    return apart !== null && this.#refuse(`${what} over several buckets`, apart, client)
+    const apart = script.isSlower ? null : keysApart((script.key ??= call.keys[0]), call)
+    if (apart !== null) this.#note('slower', `${what} over several buckets`, apart, client)
+    script.isSlower ||= apart !== null
+    return false
   }
 
   /** True if the command uses keys of the watched database. */
@@ -188,25 +186,9 @@ export class Traffic {
       return this.#note('refused', 'MULTI over several databases', used, client)
     const keys = crossing([...watched, ...used])
     if (keys === null) return
-    if (watched.length > 0) return this.#note('refused', 'WATCH and MULTI over several buckets', keys, client)
-    const unsplit = queue.find(
-      ({name, keys}) => keys.length === 0 && !SPLIT_WITHOUT_KEYS.test(name) && !SCRIPTS.test(name),
-    )
-    if (unsplit)
-      return this.#note('refused', `MULTI over several buckets with ${unsplit.name.toUpperCase()}`, keys, client)
-    if (queue.reduce((sum, {argumentCount}) => sum + argumentCount, 0) > SPLIT_ARGUMENTS_MAX)
-      return this.#note(
-        'refused',
-        `MULTI over several buckets with over ${SPLIT_ARGUMENTS_MAX} arguments`,
-        keys,
-        client,
-      )
-    this.#note(
-      'needs-setting',
-      `MULTI over several buckets, beginning with ${queue[0]!.name.toUpperCase()}`,
-      keys,
-      client,
-    )
+    const what = watched.length > 0 ? 'WATCH and MULTI' : 'MULTI'
+    const first = queue[0] ? `, beginning with ${queue[0].name.toUpperCase()}` : ''
+    this.#note('slower', `${what} over several buckets${first}`, keys, client)
   }
 
   #tagOf(key: string): number {

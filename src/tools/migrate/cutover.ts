@@ -152,18 +152,15 @@ async function prepare(options: CutoverOptions): Promise<{shards: readonly Shard
   return {shards, fenced}
 }
 
-/**
- * Warns of requests that span buckets. The follower sees those of direct clients, and the nodes those they forwarded.
- */
+/** Warns of the requests that nodes have forwarded to the old server, and would refuse themselves. */
 async function crossingWarnings(target: Target): Promise<string[]> {
   if (!target.state.spread) return []
   const states = await target.askAll('STATE')
-  const shards = states.find((state) => state?.report)?.report?.shards ?? []
-  const seen = [...states, ...shards].flatMap((one) => one?.crossing ?? [])
+  const seen = states.flatMap((one) => one?.crossing ?? [])
   if (seen.length === 0) return []
   const examples = [...new Set(seen.map(({last}) => last.replace(/^\S+/, (name) => name.toUpperCase())))].join('; ')
   return [
-    `The old server has run requests that the spread database will refuse, because their keys are in several buckets or have reserved names: ${examples}.`,
+    `The old server has run requests that the spread database will refuse: ${examples}. Its limits are in docs/databases.md.`,
   ]
 }
 

@@ -45,7 +45,7 @@ test('clients of a small database see only a pause, also behind the proxy', {...
   const seen = JSON.parse(await trial.succeed('database', 'check', 0, '--for', '1s', '--json')) as {
     findings: {effect: string}[]
   }
-  expect(seen.findings.map(({effect}) => effect).join()).toMatch(/^not-atomic,not-atomic(,reordered)+$/)
+  expect(seen.findings.map(({effect}) => effect).join()).toMatch(/^(reordered,)+slower,slower$/)
   expect(await trial.succeed('database', 'spread', 0, '--yes')).toContain(
     'Database 0 is spread over all nodes, with 605 keys',
   )

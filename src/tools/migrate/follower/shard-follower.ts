@@ -67,7 +67,6 @@ export class ShardFollower {
   #progress: Pick<ShardReport, 'step' | 'done' | 'total'> = {step: 'connecting', done: 0, total: 0}
   #applied = 0
   #incomplete = 0
-  #crossing: ShardReport['crossing']
   #checked = ''
   /** --replace covers only the snapshot with which this run begins. */
   #mayShrink: boolean
@@ -91,7 +90,6 @@ export class ShardFollower {
       received: end,
       applied: this.#applied,
       incomplete: this.#incomplete,
-      crossing: this.#crossing,
       checked: this.#checked,
       problem: this.#problems.kv || this.#problems.source,
     }
@@ -274,13 +272,9 @@ export class ShardFollower {
       onApplied: (offset: number, incomplete: number) => {
         this.#applied = offset
         this.#incomplete = incomplete
-        this.#crossing = replay.crossing ?? this.#crossing
       },
     }
-    const replay: StreamReplay = new StreamReplay(
-      {sender, buckets: this.#buckets, databases, spread, state, ...hooks},
-      spool.end,
-    )
+    const replay = new StreamReplay({sender, buckets: this.#buckets, databases, spread, state, ...hooks}, spool.end)
     const roundBytes = databases === 0 || spread ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
     let next: {readonly checkpoint: Checkpoint; readonly at: number} = {
       checkpoint: state.checkpoint!,

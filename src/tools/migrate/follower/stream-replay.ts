@@ -19,10 +19,8 @@ import {KvError} from '../../../errors.ts'
 import {argumentsOf, isRewritten, rewritten} from '../../../redis-files/newer-commands.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {BucketBatch, NO_TAG, type BucketSender} from '../bucket-sender.ts'
-import {CrossingGroups} from './crossing-groups.ts'
 import {OpenTransaction} from './open-transaction.ts'
 import {slotHasMoved, tooFewDatabases} from './snapshot-load.ts'
-import type {Crossing} from '../../../protocol/migration.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Checkpoint, SpoolState} from './spool.ts'
 
@@ -104,7 +102,6 @@ export class StreamReplay {
   readonly #changed: Map<number, number>
   /** By a command's name as it was sent. */
   readonly #kinds = new Map<string, {readonly name: string; readonly kind: 'ignored' | 'special' | 'plain'}>()
-  readonly #groups = new CrossingGroups()
   readonly #tagBuckets: number[] = []
 
   /** `sender.marks` must match the marks in kv. `end`: the spool's end offset. Throws NeedsSnapshot. */
@@ -122,10 +119,6 @@ export class StreamReplay {
       if (attempt !== state.attempt || !(had >= (this.#changed.get(bucket) ?? state.offset) && had <= end))
         throw new NeedsSnapshot(`bucket ${bucket} of kv does not match the follower's folder`)
     }
-  }
-
-  get crossing(): Crossing | undefined {
-    return this.#groups.crossing
   }
 
   get checkpoint(): Checkpoint {
@@ -170,7 +163,6 @@ export class StreamReplay {
         else batch?.add(argumentsOf(request))
       }
       if (name === 'multi') this.#multiAt = this.#offset
-      if (kind === 'ignored') this.#groups.control(name)
       this.#offset = end
       if (name === 'multi' && (this.#open = OpenTransaction.of(bytes.subarray(decoder.used)))) break
     }
@@ -211,9 +203,7 @@ export class StreamReplay {
     const text = (i: number): string => latin1(buf, off[i]!, Math.min(len[i]!, NAME_BYTES_MAX))
     const first = places.first > 0 ? places.first : keysAt(places, argc, text)[0]
     if (first === undefined || first >= argc) throw cannotFollow(name)
-    const bucket = keyBucket(buf, off[first]!, len[first]!)
-    if (tag === SPREAD_TAG) this.#groups.note(name, bucket)
-    return this.#ofBucket(bucket, tag, end)
+    return this.#ofBucket(keyBucket(buf, off[first]!, len[first]!), tag, end)
   }
 
   /** NO_TAG if the source is a cluster. */

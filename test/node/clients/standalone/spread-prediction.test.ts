@@ -77,7 +77,7 @@ test.each(CASES)('%s', async (text) => {
   const [ordinary, spread] = [await run(text, ORDINARY), await run(text, SPREAD)]
   const traffic = new Traffic(ORDINARY, DATABASES_DEFAULT)
   for (const line of ordinary.shown) traffic.take(line)
-  const refusals = traffic.findings.filter(({effect}) => effect === 'refused' || effect === 'needs-setting')
+  const refusals = traffic.findings.filter(({effect}) => effect === 'refused')
   expect(ordinary.replies.filter((reply) => reply.startsWith('-') && !reply.includes('no such key'))).toEqual([])
   if (refusals.length === 0) expect(spread.replies).toEqual(ordinary.replies)
   else expect(spread.replies.join(), refusals[0]!.what).toMatch(/-(ERR|CROSSSLOT|EXECABORT) /)
