@@ -39,7 +39,6 @@ async function olderClient(database: number): Promise<never> {
 beforeAll(async () => {
   await cluster.start(3, {spread: 0})
   proxy = await ProxyProcess.start(cluster.nodes.map(({standalone}) => standalone!.port))
-  await callOnce(proxy.port, 'CONFIG', 'SET', 'spread-transactions', 'split')
 })
 
 afterAll(async () => {

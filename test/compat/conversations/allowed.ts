@@ -71,9 +71,9 @@ const LIST = {
     relax: (received, {got}) =>
       withoutInvalidations(received, (source) => source === BROKEN_REDIRECT && got.has(source)),
   },
-  'cross-bucket': {
+  'late-pop': {
     where: 'the spread database',
-    text: 'A command, transaction or script with keys in several buckets gets an error and changes nothing, unless kv [splits it](databases.md#requests).',
+    text: 'A blocking command with keys in several buckets takes its element just after the push. Another request may come in between.',
   },
   'event-order': {
     where: 'the spread database',

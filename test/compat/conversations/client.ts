@@ -93,8 +93,7 @@ export class Client {
     const text = textOf(reply, request?.compare)
     if (request === undefined) return void this.frames.push({kind: 'reply', text, source: ''})
     this.#answered += reply.type === '-' ? (request.replyCount ?? 1) : 1
-    const isRefused = request.refusal !== undefined && text.startsWith(`-${request.refusal} `)
-    this.frames.push({kind: 'reply', text: isRefused ? `-${request.refusal}` : text, source: '', request})
+    this.frames.push({kind: 'reply', text, source: '', request})
     const [name, argument] = request.words
     if (name === 'CLIENT' && argument === 'ID' && reply.type === ':') this.id = reply.text
     this.cache.answered(request, reply)

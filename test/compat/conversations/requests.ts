@@ -22,12 +22,6 @@ export function ownKeys({random}: Cast, client: string): string {
   return ownPrefix(client) + random.pick(TAGS)
 }
 
-/** The hash tag for a key of the client's transaction or script. */
-export function atomicTag(cast: Cast, client: string): string {
-  const tag = cast.random.pick(TAGS)
-  return cast.allows('cross-bucket') ? cast.member(client).tag : tag
-}
-
 /** A write that leaves other data if it is lost or runs twice. */
 export function visibleWrite(cast: Cast, client: string, prefix: string): Request {
   const fresh = value(cast, client)
@@ -81,7 +75,7 @@ export function script(cast: Cast, client: string, prefix: string): Request {
   return request('EVAL', `redis.call('APPEND',KEYS[1],ARGV[1]) ${end}`, 1, stringKey(cast, prefix), value(cast, client))
 }
 
-export function queuedRequest(cast: Cast, client: string, prefix = atomicTag(cast, client)): Request {
+export function queuedRequest(cast: Cast, client: string, prefix: string = cast.random.pick(TAGS)): Request {
   return cast.random.pick([dataRequest, dataRequest, dataRequest, script, publish])(cast, client, prefix)
 }
 

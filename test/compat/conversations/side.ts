@@ -78,10 +78,8 @@ export class Side {
     if (ending !== undefined) client.end(ending)
   }
 
-  async #encode({words, raw, refusal}: Request): Promise<Buffer> {
+  async #encode({words, raw}: Request): Promise<Buffer> {
     if (raw !== undefined) return Buffer.from(raw)
-    if (refusal !== undefined && this.#cuts === null)
-      return encodeCommand(['EVAL', `return redis.error_reply('${refusal} as in kv')`, 0])
     const args: Arg[] = []
     for (const word of words) args.push(typeof word === 'object' ? await this.#resolve(word) : word)
     return encodeCommand(args)

@@ -14,8 +14,6 @@ export interface Request {
   readonly compare?: 'type' | 'sorted'
   /** The request may block. `briefly`: the step lasts until its timeout has run out. */
   readonly blocks?: 'briefly' | 'until woken'
-  /** kv refuses the request by an allowed difference. This is how its error begins, and Valkey runs nothing. */
-  readonly refusal?: string
   /** For an EXEC after WATCH: the whole transaction, which an application sends again when it is aborted. */
   readonly transaction?: readonly Request[]
 }

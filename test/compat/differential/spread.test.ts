@@ -1,7 +1,7 @@
 /**
  * The spread database of three nodes beside a redis-server that is no cluster. With VALKEY_SERVER the reference is that
  * program instead. Where Valkey and Redis disagree, as on hexadecimal numbers and the words of errors, kv must answer
- * as one of them does. A step may get CROSSSLOT if the same program refuses it as a cluster.
+ * as one of them does.
  *
  * @module-tag release
  */
@@ -14,7 +14,6 @@ import {KNOWN_DIFFERENCES, judge} from './known-differences.ts'
 import {randomCommand} from './random-commands.ts'
 import {RANDOM_FAMILIES} from './random-families.ts'
 import {SEED, firstDifference} from './random-round.ts'
-import {callOnce} from '../../support/raw-connection.ts'
 import type {TestServer} from '../../support/server.ts'
 
 const VALKEY = process.env['VALKEY_SERVER']
@@ -25,10 +24,7 @@ const MODE = {protocol: 2, delivery: 'whole', seed: SEED} as const
  */
 const LIMITS: Readonly<Record<string, RegExp>> = {
   'scan: Many keys of many buckets': /no key may begin with \{1\}/,
-  'scripts: shebangs': /declare a key/,
-  'scripts: in a transaction': /declare a key/,
-  'transactions: Several buckets': /DBSIZE cannot be part of a transaction/,
-  'transactions: Things in a transaction': /SCAN cannot be part of a transaction/,
+  'transactions: Things in a transaction': /send MOVE, COPY ... DB, SWAPDB and FLUSHALL by themselves/,
   'server: WAIT ROLE TIME': /connected_slaves:1/,
 }
 /** FLUSHALL empties one database after the other, so a cache is told several times to drop everything. */
@@ -36,20 +32,17 @@ const LEFT_OUT = 'tracking-pushes: FLUSHALL'
 const cluster = new DatabaseNodes()
 let redis: TestServer
 let reference: TestServer
-let asCluster: TestServer
 let subject: TestServer
 
 beforeAllWith(['redis-server'], async () => {
   redis = await startRedis({config: {'cluster-enabled': 'no'}})
   reference = VALKEY ? await startRedis({config: {'cluster-enabled': 'no'}, program: VALKEY}) : redis
-  asCluster = await startRedis({program: VALKEY})
   await cluster.start(3, {spread: 0})
   subject = {kind: 'kv', ...cluster.nodes[1]!.standalone!, pid: process.pid, stop: () => cluster.stop()}
-  await callOnce(subject.port, 'CONFIG', 'SET', 'spread-transactions', 'split')
 })
 
 afterAll(async () => {
-  await Promise.all([redis?.stop(), VALKEY && reference?.stop(), asCluster?.stop(), cluster.stop()])
+  await Promise.all([redis?.stop(), VALKEY && reference?.stop(), cluster.stop()])
 })
 
 async function differencesOf(server: TestServer, family: string, from = reference): Promise<Difference[]> {
@@ -65,19 +58,12 @@ async function ownDifferences(family: string): Promise<Difference[]> {
   return found.filter((one) => unlikeRedis.some(({section, line}) => section === one.section && line === one.line))
 }
 
-function crosses({got}: Difference): boolean {
-  return got.startsWith('-CROSSSLOT')
-}
-
 it.each(loadScripts('scripts'))('$family', async ({family}) => {
   const found = await ownDifferences(family)
-  const refused = found.some(crosses) ? (await differencesOf(asCluster, family)).filter(crosses) : []
   const limits = Object.entries(LIMITS).filter(([name]) => name.startsWith(`${family}: `))
   for (const [name, error] of limits)
     expect(found.flatMap(({section, got}) => (`${family}: ${section}` === name ? got : [])).join()).toMatch(error)
-  const others = found.filter(
-    (one) => !(`${family}: ${one.section}` in LIMITS) && !(crosses(one) && refused.some(({line}) => line === one.line)),
-  )
+  const others = found.filter((one) => !(`${family}: ${one.section}` in LIMITS))
   const {surprises} = judge(others, family, 2, KNOWN_DIFFERENCES)
   expect(surprises.map(describeDifference).join('\n\n')).toBe('')
 })
@@ -85,7 +71,7 @@ it.each(loadScripts('scripts'))('$family', async ({family}) => {
 it.each(Object.entries({all: randomCommand, ...RANDOM_FAMILIES}))('random commands: %s', async (_, make) => {
   for (let round = 0; round < 6; round++) {
     const unlike = (server: TestServer): Promise<string> =>
-      firstDifference(server, subject, round, make, `{tag${round}}`)
+      firstDifference(server, subject, round, make, `key${round}:`)
     const found = await unlike(reference)
     expect(found !== '' && reference !== redis ? await unlike(redis) : found).toBe('')
   }

@@ -1,14 +1,6 @@
 /** Scenes with pipelines, transactions and expiring keys. */
 import {TAGS} from '../names.ts'
-import {
-  anyRequests,
-  atomicTag,
-  dataRequest,
-  independentRequests,
-  queuedRequest,
-  stringKey,
-  visibleWrite,
-} from '../requests.ts'
+import {anyRequests, dataRequest, independentRequests, queuedRequest, stringKey, visibleWrite} from '../requests.ts'
 import {request, send, type Request} from '../step.ts'
 import type {Cast, Steps} from '../cast.ts'
 
@@ -28,7 +20,7 @@ export function* crowd(cast: Cast): Steps {
 
 export function* watch(cast: Cast): Steps {
   const client = yield* cast.free()
-  const keys = cast.some(1, 2, () => stringKey(cast, atomicTag(cast, client)))
+  const keys = cast.some(1, 2, () => stringKey(cast, cast.random.pick(TAGS)))
   yield send(
     client,
     cast.random.chance(0.15) ? [request('UNWATCH')] : [request('WATCH', ...keys), request('GET', keys[0]!)],
@@ -68,6 +60,8 @@ export function* twoBuckets(cast: Cast): Steps {
   const [key, other] = [stringKey(cast, tag), stringKey(cast, random.pick(TAGS.filter((one) => one !== tag)))]
   const words = random.pick([
     ['COPY', key, other, 'REPLACE'],
+    ['RENAME', key, other],
+    ['MSETNX', key, 'one', other, 'two'],
     ['EVAL', "redis.call('APPEND',KEYS[1],'+') return redis.call('APPEND',KEYS[2],'+')", 2, key, other],
     ['EVAL', "redis.call('APPEND',KEYS[1],'+') return redis.call('APPEND',ARGV[1],'+')", 1, key, other],
     [
@@ -78,9 +72,7 @@ export function* twoBuckets(cast: Cast): Steps {
       other,
     ],
   ])
-  const error = words[2] === 1 ? 'ERR Script attempted to access' : 'CROSSSLOT'
-  const refusal = cast.allows('cross-bucket') && {refusal: error}
-  yield send(client, [{words, ...refusal}, request('GET', key), request('GET', other)])
+  yield send(client, [{words}, request('GET', key), request('GET', other)])
 }
 
 /** A client sends a part of a request, or the rest of it. */

@@ -19,7 +19,10 @@ export function queueToAwait(cast: Cast): string {
   return cast.random.pick([...QUEUES.filter((queue) => !awaited.includes(queue)), `${TAGS[0]}list.${cast.serial()}`])
 }
 
-export function blockingRequest({random}: Cast, queue: string, timeoutMs: number): Request {
+export function blockingRequest(cast: Cast, queue: string, timeoutMs: number): Request {
+  const {random} = cast
+  // With `waiting-order`, no scene depends on when a blocked client is served.
+  const other = cast.allows('late-pop') && !cast.allows('waiting-order') ? queue : 'elsewhere'
   const seconds = timeoutMs / 1000
   const choices: Word[][] = queue.includes('stream')
     ? [['XREAD', 'BLOCK', timeoutMs, 'STREAMS', queue, '$']]
@@ -30,8 +33,8 @@ export function blockingRequest({random}: Cast, queue: string, timeoutMs: number
         ]
       : [
           [random.pick(['BLPOP', 'BRPOP']), queue, seconds],
-          ['BRPOP', `${queue}:empty`, queue, seconds],
-          ['BLMOVE', queue, `${queue}:taken`, 'LEFT', 'RIGHT', seconds],
+          ['BRPOP', `${random.pick([queue, other])}:empty`, queue, seconds],
+          ['BLMOVE', queue, `${random.pick([queue, other])}:taken`, 'LEFT', 'RIGHT', seconds],
           ['BLMPOP', seconds, 1, queue, 'LEFT', 'COUNT', 2],
         ]
   return {words: random.pick(choices), blocks: timeoutMs > 0 ? 'briefly' : 'until woken'}
