@@ -16,7 +16,6 @@ import type {PlainReply} from '../support/plain-reply.ts'
 import {needsPrograms} from '../support/programs.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
-import {blocksOf, Typist} from './typed.ts'
 
 const PATH = 'src/docs/applications.md'
 const PAGE = readFileSync(REPO_ROOT + PATH, 'utf8')
@@ -78,34 +77,32 @@ function startWorker(command: string): (text: string) => Promise<unknown> {
   }
 }
 
-async function replies(database: number, ...requests: string[]): Promise<PlainReply[]> {
-  return pipeline(await proxy!.client(`SELECT ${database}`), ...requests)
+async function replies(...requests: string[]): Promise<PlainReply[]> {
+  return pipeline(await proxy!.client(), ...requests)
 }
 
 test('every example on the page has a test below', () => {
   const names = ['visits.py', 'greeting.mjs', 'settings.py', 'jobs.rb', 'tasks.py', 'mail.mjs', 'agent.mjs']
   names.push('books.py', 'nearest.mjs')
   expect(FILES.map(({name}) => name)).toEqual(names)
-  expect(PAGE.match(/^```(?!sh$)\w+$/gm)).toHaveLength(names.length)
+  expect(PAGE.match(/^```\w+$/gm)).toHaveLength(names.length)
 })
 
 test('redis-py', async () => {
   needsPrograms('python3-redis')
   await expectOutput(quoted('python3 visits.py'), quoted('Ada 1'))
-  expect(await replies(0, 'HGET user:1 city', 'GET visits')).toEqual(['London', '1'])
+  expect(await replies('HGET user:1 city', 'GET visits')).toEqual(['London', '1'])
 })
 
 test('node-redis', async () => {
   await expectOutput(quoted('node greeting.mjs'), quoted('hello'))
-  const [value, seconds] = await replies(0, 'GET greeting', 'TTL greeting')
+  const [value, seconds] = await replies('GET greeting', 'TTL greeting')
   expect(value).toBe('hello')
   expect(Number(seconds)).toBeGreaterThan(3_000)
 })
 
 test('Django', async () => {
   needsPrograms('python3-django-redis')
-  const typist = new Typist(dir.path, {7379: cluster!.nodes[0]!.port})
-  for (const command of blocksOf(PATH, 'sh').flatMap(({commands}) => commands)) await typist.type(command)
   const view = `
 from importlib import import_module
 from django.conf import settings
@@ -118,7 +115,7 @@ session.create()
 cache.set_many({"a": 1, "b": 2})
 print(Session(session.session_key)["user"], cache.incr("b"))`
   await expectOutput(`python3 -c '${view}'`, 'Ada 3')
-  const [values, sessions] = await replies(0, 'MGET :1:a :1:b', 'KEYS *sessions*')
+  const [values, sessions] = await replies('MGET :1:a :1:b', 'KEYS *sessions*')
   expect(values).toEqual(['1', '3'])
   expect(sessions).toHaveLength(1)
 })
@@ -128,7 +125,7 @@ test('Sidekiq', async () => {
   const logs = startWorker(quoted('sidekiq -r ./jobs.rb'))
   await expectOutput(quoted(`ruby -r ./jobs.rb -e 'Greet.perform_async("Ada")'`), '')
   await logs(quoted('Hello, Ada'))
-  expect(await replies(1, 'SMEMBERS queues', 'LLEN queue:default')).toEqual([['default'], '0'])
+  expect(await replies('SMEMBERS queues', 'LLEN queue:default')).toEqual([['default'], '0'])
 })
 
 test('Celery', async () => {
@@ -136,18 +133,18 @@ test('Celery', async () => {
   // The default pool forks a process for each core, and these would outlive a worker that is killed.
   startWorker(`${quoted('python3 -m celery -A tasks worker')} --pool solo`)
   await expectOutput(quoted(`python3 -c 'import tasks; print(tasks.add.delay(2, 3).get())'`), quoted('5'))
-  expect((await replies(2, 'KEYS celery-task-meta-*'))[0]).toHaveLength(1)
+  expect((await replies('KEYS celery-task-meta-*'))[0]).toHaveLength(1)
 })
 
 test('BullMQ', async () => {
   await startWorker(quoted('node mail.mjs'))(quoted('Sent to ada@example.com'))
-  await waitFor('the job is completed', async () => (await replies(3, 'ZCARD bull:mail:completed'))[0] === '1')
+  await waitFor('the job is completed', async () => (await replies('ZCARD bull:mail:completed'))[0] === '1')
 })
 
 test('LangGraph', async () => {
   await expectOutput(quoted('node agent.mjs'), quoted('Turn 1'))
   await expectOutput(quoted('node agent.mjs'), quoted('Turn 2'))
-  expect((await replies(4, 'FT._LIST'))[0]).toContain('checkpoints')
+  expect((await replies('FT._LIST'))[0]).toContain('checkpoints')
 })
 
 test('search', async () => {

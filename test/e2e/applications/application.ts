@@ -21,8 +21,14 @@ export class Application {
   readonly #producer: Child
   readonly #worker: Child | undefined
 
-  constructor({name, producer, worker}: Recipe, url: string) {
-    const env = {REDIS_URL: url, RQ_REDIS_URL: url, JOURNAL: this.#journal, PYTHONDONTWRITEBYTECODE: '1'}
+  constructor({name, producer, worker}: Recipe, url: string, pauseMs = 100) {
+    const env = {
+      REDIS_URL: url,
+      RQ_REDIS_URL: url,
+      JOURNAL: this.#journal,
+      PAUSE_MS: `${pauseMs}`,
+      PYTHONDONTWRITEBYTECODE: '1',
+    }
     const start = ([program, ...args]: CommandLine): Child => startChild(program, args, {cwd: import.meta.dirname, env})
     this.name = name
     this.#producer = start(producer)

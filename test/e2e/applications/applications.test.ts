@@ -10,35 +10,18 @@ import {tagBucket} from '../../../src/base/database-tag.ts'
 import {moveBuckets} from '../../../src/cli/buckets/move.ts'
 import {hasProgram, needsPrograms} from '../../support/programs.ts'
 import {ProcessCluster, type NodeProcess} from '../support/processes.ts'
-import {Application, type Recipe} from './application.ts'
+import {Application} from './application.ts'
+import {RECIPES as ALL} from './recipes.ts'
 
-const PYTHON = '/usr/bin/python3'
-
-const RECIPES: readonly Recipe[] = [
-  {
-    name: 'Celery',
-    needs: ['python3-celery', 'python3-redis'],
-    producer: [PYTHON, 'celery_jobs.py'],
-    worker: [PYTHON, '-m', 'celery', '-A', 'celery_jobs', 'worker', '--pool', 'solo'],
-  },
-  {
-    name: 'Sidekiq',
-    needs: ['sidekiq'],
-    producer: ['ruby', 'sidekiq_jobs.rb'],
-    worker: ['sidekiq', '-r', './sidekiq_jobs.rb', '-c', '2'],
-  },
-  {
-    name: 'RQ',
-    needs: ['python3-rq'],
-    producer: [PYTHON, 'rq_jobs.py'],
-    worker: [PYTHON, '-c', 'from rq.cli import main; main()', 'worker'],
-  },
-  {name: "Django's cache", needs: ['python3-django-redis'], producer: [PYTHON, 'django_cache.py']},
-  // Sidekiq brings Ruby and its client.
-  {name: 'a cache of MSET and MGET', needs: ['sidekiq'], producer: ['ruby', 'fragment_cache.rb']},
-  {name: 'redis-py', needs: ['python3-redis'], producer: [PYTHON, 'plain_redis.py']},
-  {name: 'ioredis', needs: [], producer: [process.execPath, 'node-client.ts', 'ioredis']},
-  {name: 'node-redis', needs: [], producer: [process.execPath, 'node-client.ts', 'node-redis']},
+const RECIPES = [
+  ALL.celery,
+  ALL.sidekiq,
+  ALL.rq,
+  ALL.djangoCache,
+  ALL.fragments,
+  ALL.redisPy,
+  ALL.ioredis,
+  ALL.nodeRedis,
 ]
 
 let cluster: ProcessCluster | undefined

@@ -1,9 +1,9 @@
-/** BullMQ with a hash tag in its queue's name: the producer, or with `worker` the worker. */
+/** BullMQ: the producer, or with `worker` the worker. */
 import {Queue, Worker} from 'bullmq'
 import {Redis} from 'ioredis'
 import {note, produce, REDIS_URL} from './journal.ts'
 
-const QUEUE = '{mail}'
+const QUEUE = 'mail'
 const connection = new Redis(REDIS_URL, {maxRetriesPerRequest: null}).on('error', (error) => note('errors', error))
 
 if (process.argv[2] === 'worker') {

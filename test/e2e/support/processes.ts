@@ -15,12 +15,12 @@ import type {NodeAddress, NodeOptions} from '../../../src/node/options.ts'
 
 export class NodeProcess {
   readonly port: number
-  readonly #options: Partial<NodeOptions>
+  readonly options: Partial<NodeOptions>
   child: Child | null = null
 
   constructor(port: number, options: Partial<NodeOptions>) {
     this.port = port
-    this.#options = options
+    this.options = options
   }
 
   /** Starts it and waits until it serves; `join`: ports of nodes to ask. */
@@ -31,7 +31,7 @@ export class NodeProcess {
 
   /** Its process, which says its port on stdout when it serves. */
   protected launch(join: readonly NodeAddress[]): Child {
-    return launchNode({port: this.port, peerPort: 0, ...this.#options, join})
+    return launchNode({port: this.port, peerPort: 0, ...this.options, join})
   }
 
   /** SIGTERM, and waits for the end, whose exit code it returns. */

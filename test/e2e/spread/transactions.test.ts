@@ -1,0 +1,127 @@
+/**
+ * Clients move money between accounts in many buckets. Every reader and every file must find the same total.
+ *
+ * @module-tag release
+ */
+import {join} from 'node:path'
+import {expect, onTestFinished, test} from 'vitest'
+import {pipeline, ProxyProcess} from '../../proxy/proxy-process.ts'
+import {rawConnection, withConnection, type Arg, type RawConnection} from '../../support/raw-connection.ts'
+import {tempDir} from '../../support/temp.ts'
+import {waitFor} from '../../support/wait.ts'
+import {Trial} from './support.ts'
+import type {PlainReply} from '../../support/plain-reply.ts'
+
+const LONG = {timeout: 300_000}
+const ACCOUNTS = Array.from({length: 10}, (_, i) => `account:${i}`)
+const SCRIPT = "redis.call('DECRBY', KEYS[1], 3) return redis.call('INCRBY', ARGV[1], 3)"
+
+const totalOf = (reply: PlainReply | undefined): number =>
+  (reply as string[]).reduce((sum, one) => sum + Number(one), 0)
+
+class Bank {
+  /** By client. */
+  readonly transfers: number[]
+  #isOpen = true
+  readonly #ended: Promise<unknown>
+
+  constructor(port: number, clients: number) {
+    this.transfers = new Array<number>(clients).fill(0)
+    this.#ended = Promise.all(this.transfers.map((_, i) => withConnection(port, (one) => this.#work(one, i))))
+    this.#ended.catch(() => undefined)
+    onTestFinished(() => void (this.#isOpen = false))
+  }
+
+  async #work(connection: RawConnection, client: number): Promise<void> {
+    for (let turn = client; this.#isOpen; turn++, this.transfers[client]!++) {
+      const [from, to] = [ACCOUNTS[turn % 10]!, ACCOUNTS[(turn * 7 + client) % 10]!]
+      const transfer: (string | Arg[])[] =
+        turn % 2 === 0 ? ['MULTI', `DECRBY ${from} 5`, `INCRBY ${to} 5`, 'EXEC'] : [['EVAL', SCRIPT, 1, from, to]]
+      expect(totalOf((await pipeline(connection, ...transfer, ['MGET', ...ACCOUNTS])).at(-1))).toBe(0)
+    }
+  }
+
+  /** Resolves when every client has made more transfers. */
+  async goesOn(count = 3): Promise<void> {
+    const before = [...this.transfers]
+    const hasAll = (): boolean => this.transfers.every((now, i) => now >= before[i]! + count)
+    await Promise.race([waitFor('every client makes transfers', hasAll, {timeoutMs: 60_000}), this.#ended])
+  }
+
+  /** Throws if a client has seen an error or a wrong total. */
+  async close(): Promise<void> {
+    this.#isOpen = false
+    await this.#ended
+  }
+}
+
+async function expectWhole(trial: Trial): Promise<void> {
+  const balances = await trial.send(['MGET', ...ACCOUNTS])
+  expect(balances).not.toContain(null)
+  expect(totalOf(balances)).toBe(0)
+}
+
+async function expectLoadsWhole(...paths: string[]): Promise<void> {
+  const loaded = await Trial.start({spread: 0, load: paths}, 1)
+  await expectWhole(loaded)
+  await loaded.cluster.stop()
+}
+
+test(
+  'none of 50 clients starves on 10 hot keys, and none sees half a transfer while nodes are killed',
+  LONG,
+  async () => {
+    const {cluster} = await Trial.start({spread: 0})
+    const proxy = await ProxyProcess.start(cluster.nodes.map(({standalonePort}) => standalonePort))
+    onTestFinished(() => proxy.stop())
+    const bank = new Bank(proxy.port, 50)
+    await bank.goesOn(10)
+    expect(Math.min(...bank.transfers)).toBeGreaterThan(Math.max(...bank.transfers) / 3)
+    for (const node of cluster.nodes) {
+      await node.kill()
+      await bank.goesOn()
+      await node.start(cluster.ports)
+      await cluster.settled(2)
+    }
+    await bank.close()
+  },
+)
+
+test('a backup, an export and the data dirs after a kill of all nodes have whole transfers', LONG, async () => {
+  const trial = await Trial.start({spread: 0})
+  const {cluster} = trial
+  const [backup, exported] = ['backup', 'dump.rdb'].map((name) => join(tempDir('bank').path, name)) as [string, string]
+  const bank = new Bank(trial.port, 8)
+  await bank.goesOn(10)
+  await trial.succeed('backup', backup)
+  await trial.succeed('export', exported)
+  await bank.goesOn()
+  await Promise.all(cluster.nodes.map((node) => node.kill()))
+  for (const paths of [[backup], [exported], cluster.nodes.map(({options}) => options.dataDir!)])
+    await expectLoadsWhole(...paths)
+  await Promise.all(cluster.nodes.map((node) => node.start(cluster.ports)))
+  await cluster.settled(2)
+  await expectWhole(trial)
+})
+
+test('a savefile that is written during transfers has whole ones', LONG, async () => {
+  const trial = await Trial.start({spread: 0}, 1)
+  await trial.fill(50_000)
+  const bank = new Bank(trial.port, 8)
+  await bank.goesOn(10)
+  await trial.send('SAVE')
+  await bank.close()
+  await expectLoadsWhole(join(trial.cluster.nodes[0]!.options.dataDir!, 'dump.save'))
+})
+
+test('a search is answered while transactions hold its keys all the time', LONG, async () => {
+  const trial = await Trial.start({spread: 0})
+  await trial.send('FT.CREATE owners PREFIX 1 { SCHEMA name TAG', ...ACCOUNTS.map((one) => `HSET {${one}} name Ada`))
+  const bank = new Bank(trial.port, 30)
+  const searcher = await rawConnection(trial.port)
+  onTestFinished(() => searcher.close())
+  await bank.goesOn()
+  for (let i = 0; i < 20; i++)
+    expect(await pipeline(searcher, 'FT.SEARCH owners @name:{Ada} LIMIT 0 0', 'DBSIZE')).toEqual([['10'], '20'])
+  await bank.close()
+})
