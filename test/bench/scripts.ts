@@ -88,10 +88,14 @@ class WaitingClient extends Redis {
 }
 
 /** Returns the jobs a second, from the first that is added to the last that is done. */
-export async function runJobs(port: number, count: number, waitsForReplica = false): Promise<number> {
+export async function runJobs(
+  port: number,
+  count: number,
+  {waitsForReplica = false, db = 0, prefix = '{bench}'} = {},
+): Promise<number> {
   const Client = waitsForReplica ? WaitingClient : Redis
-  const connect = (): Redis => new Client({host: '127.0.0.1', port, maxRetriesPerRequest: null})
-  const [adding, working, prefix] = [connect(), connect(), '{bench}']
+  const connect = (): Redis => new Client({host: '127.0.0.1', port, db, maxRetriesPerRequest: null})
+  const [adding, working] = [connect(), connect()]
   const queue = new Queue('jobs', {connection: adding, prefix})
   const worker = new Worker('jobs', async () => 'done', {connection: working, prefix, concurrency: 50})
   await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()])

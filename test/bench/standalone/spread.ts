@@ -2,6 +2,7 @@
  * What a spread database costs, beside twemproxy before three Valkeys, and how evenly its nodes share the work. Both
  * sides have logs and one replica.
  */
+import {dirname, join} from 'node:path'
 import {waitFor} from '../../support/wait.ts'
 import {cpuUs, median, onLoadCore, pin, redisBenchmark, SERVER_CORE, sum} from '../processes.ts'
 import {kvProgram, requirePeer, type Program} from '../programs.ts'
@@ -18,17 +19,34 @@ import type {Child} from '../../support/child.ts'
 const KEY = 'key:__rand_int__'
 const SET = ['SET', KEY, 'v'.repeat(64)]
 const GET = ['GET', KEY]
-const MGET = ['MGET', ...Array<string>(100).fill(KEY)]
+const keys = (count: number): string[] => Array<string>(count).fill(KEY)
+const transaction = (...names: string[]): string[] => [
+  '--',
+  'MULTI',
+  ...names.flatMap((name) => [';', ...SET.with(1, name)]),
+  ';',
+  'EXEC',
+]
 const LOADS = [
   {name: 'SET', command: SET, pipeline: 1, requests: 30_000},
   {name: 'SET -P 16', command: SET, pipeline: 16, requests: 120_000},
   {name: 'GET', command: GET, pipeline: 1, requests: 30_000},
   {name: 'GET -P 16', command: GET, pipeline: 16, requests: 120_000},
-  {name: 'MGET of 100', command: MGET, pipeline: 1, requests: 3_000},
+  {name: 'MGET of 10', command: ['MGET', ...keys(10)], pipeline: 1, requests: 10_000},
+  {name: 'MGET of 100', command: ['MGET', ...keys(100)], pipeline: 1, requests: 3_000},
+  {name: 'MSET of 100', command: ['MSET', ...keys(100).flatMap((key) => [key, SET[2]!])], pipeline: 1, requests: 1_000},
+  {name: 'DEL of 100', command: ['DEL', ...keys(100)], pipeline: 1, requests: 1_000},
+  {
+    name: 'MULTI in one bucket',
+    command: transaction('{__rand_1st__}a', '{__rand_1st__}b'),
+    pipeline: 4,
+    requests: 5_000,
+  },
+  {name: 'MULTI over two', command: transaction(KEY, KEY), pipeline: 4, requests: 5_000},
 ]
 type Load = (typeof LOADS)[number]
 const SHARDS = 3
-const JOBS = 4_000
+const JOBS = 2_000
 
 /** Clients connect to each of the ports in turn. */
 interface Ports extends Way {
@@ -54,7 +72,10 @@ async function startShard(start: typeof Server.start): Promise<Server[]> {
 /** The CPU of each process for one request, in microseconds. */
 function cpuOf({ports, pids}: Ports, {command, pipeline, requests}: Load): number[] {
   const began = pids.map(cpuUs)
-  for (const port of ports) redisBenchmark(port, Math.round(requests / ports.length), pipeline, KEYS, command)
+  // Only Valkey's program sends a sequence of commands, and it counts each as a request.
+  const count = Math.round(requests / ports.length) * (1 + command.filter((word) => word === ';').length)
+  const program = command.includes(';') ? join(dirname(requirePeer('Valkey').path), 'valkey-benchmark') : undefined
+  for (const port of ports) redisBenchmark(port, count, pipeline, KEYS, command, 50, program)
   return pids.map((pid, i) => (cpuUs(pid) - began[i]!) / requests)
 }
 
@@ -93,11 +114,16 @@ export function runRoute({rounds = 5, only, before}: PartOptions): Promise<void>
 
 /** The first way is Valkey's. The first round warms up. */
 async function printJobs([valkey, ...others]: readonly Way[], rounds: number): Promise<void> {
-  const waiting = {...valkey!, name: 'the same with WAIT 1'}
-  const ways = [valkey!, waiting, ...others]
+  const ways = [
+    {...valkey!, options: {}},
+    {...valkey!, name: 'the same with WAIT 1', options: {waitsForReplica: true}},
+    ...others.map((way) => ({...way, name: `${way.name}, with a hash tag`, options: {}})),
+    {...others[0]!, name: 'without one', options: {prefix: 'bull'}},
+    {...others[0]!, name: 'in an ordinary database', options: {prefix: 'bull', db: 1}},
+  ]
   const rates = ways.map((): number[] => [])
   for (let round = 0; round <= rounds; round++)
-    for (const [i, way] of ways.entries()) rates[i]!.push(await runJobs(way.port, JOBS, way === waiting))
+    for (const [i, {port, options}] of ways.entries()) rates[i]!.push(await runJobs(port, JOBS, options))
   const row = ['jobs a second', ...rates.map((own) => median(own.slice(1)))]
   printTable('BullMQ, with one worker that takes 50 jobs at a time', ['', ...ways.map(({name}) => name)], [row])
 }
@@ -142,7 +168,8 @@ function busiestShares(count: number, loads: readonly Load[]): Promise<Cell[]> {
 }
 
 export async function runSpread({rounds = 5, only, before}: PartOptions): Promise<void> {
-  const loads = loadsOf(only)
+  // twemproxy has no transactions.
+  const loads = loadsOf(only).filter(({command}) => !command.includes('MULTI'))
   await printCosts(loads, rounds, before)
   const rows = [await busiestShares(3, loads), await busiestShares(6, loads)]
   const head = ['', '1/N', ...loads.map(({name}) => name)]
