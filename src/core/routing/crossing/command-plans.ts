@@ -26,10 +26,13 @@ import {
   type Call,
   type Plan,
   type Planner,
+  type Step,
 } from './plan.ts'
 import {FIRST_KEY_POPS, popFirst, readStreams} from './pops.ts'
 import {sort} from './sort-plan.ts'
 import {WHOLE_PLANS} from './whole-plans.ts'
+
+const KEPT_ARGUMENTS_MIN = 1000
 
 type MakePlan = (p: Planner, queued: QueuedCommand) => Plan
 
@@ -48,14 +51,13 @@ const PLANS: Readonly<Record<string, MakePlan>> = {
   sort_ro: sort,
 }
 
-/** The calls of a command that needs only one round, and how their replies become its own. */
-export interface Step {
-  readonly calls: readonly Call[]
-  readonly merge: (replies: readonly Buffer[]) => Buffer
-}
-
 /** Null if the command needs a plan. With `masters`, an MGET has one call for each master, which only a peek takes. */
 export function stepOf(p: Planner, queued: QueuedCommand, masters?: ArrayLike<number>): Step | null {
+  if (masters !== undefined || queued.request.argc < KEPT_ARGUMENTS_MIN) return newStep(p, queued, masters)
+  return p.largeSteps.getOrInsertComputed(queued, () => newStep(p, queued))
+}
+
+function newStep(p: Planner, queued: QueuedCommand, masters?: ArrayLike<number>): Step | null {
   const {command, request} = queued
   const {bits, fullName} = command
   if ((bits & RUNS_SCRIPT) !== 0 || fullName in WHOLE_PLANS) return null

@@ -107,6 +107,8 @@ export class Crossing implements StreamListener {
       sleep: isTransaction ? null : sleepOf(commands[0]!),
       since: engine.now,
       beganAt: loop.now() - (this.passed?.header.waitedMs ?? 0),
+      buckets: null,
+      largeSteps: new WeakMap(),
       stuck: null,
       peekCount: 0,
       rephrased: null,
@@ -140,7 +142,8 @@ export class Crossing implements StreamListener {
     task.state = 'busy'
     if (mayPeek(task)) return this.#beginTry(task)
     this.#turn = new Turn(() => this.#beginTry(task))
-    if (turns.take(this.#turn, commands.flatMap(declaredBuckets))) engine.commits.counts.waits++
+    task.buckets ??= new Set(commands.flatMap(declaredBuckets))
+    if (turns.take(this.#turn, task.buckets)) engine.commits.counts.waits++
   }
 
   #dropTry(): void {

@@ -25,6 +25,12 @@ export interface Round {
   readonly flags?: number
 }
 
+/** The calls of a command that needs only one round, and how their replies become its own. */
+export interface Step {
+  readonly calls: readonly Call[]
+  readonly merge: (replies: readonly Buffer[]) => Buffer
+}
+
 /** The plan goes on when `resume` is called. */
 export interface Rest {
   wait(resume: () => void): void
@@ -41,6 +47,8 @@ export interface Planner {
   readonly proto: 2 | 3
   /** True if the command is all that the transaction does, so that a Refusal can serve as its error. */
   readonly isAlone: boolean
+  /** Kept for later tries: splitting a large command can take longer than a lease, and so fail the try. */
+  readonly largeSteps: WeakMap<QueuedCommand, Step | null>
   /** A new name in this bucket, for a key that ends with the transaction. */
   temporary(bucket: number): Buffer
   /** Replaces the blocking request for its later tries. */

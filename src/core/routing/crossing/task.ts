@@ -10,7 +10,7 @@ import type {Databases} from '../../execution/database/databases.ts'
 import type {ScriptTries} from '../../execution/script-runner/crossing-script.ts'
 import type {QueuedCommand} from '../../execution/session/session.ts'
 import type {ForwardingEngine} from '../host.ts'
-import type {Plan} from './plan.ts'
+import type {Plan, Planner} from './plan.ts'
 import type {Sleep} from './pops.ts'
 
 export interface CrossingRequest {
@@ -34,6 +34,9 @@ export function uncheckedRequest(databases: Databases, database: number, queued:
 export interface Task extends ScriptTries {
   readonly request: CrossingRequest
   readonly home: number
+  /** The buckets of its declared keys, once they are needed. */
+  buckets: ReadonlySet<number> | null
+  readonly largeSteps: Planner['largeSteps']
   readonly mayWrite: boolean
   readonly sleep: Sleep | null
   /** Its age: Unix ms. The next two are monotonic ms. */
@@ -61,6 +64,7 @@ export function planOfTask(context: Context, engine: ForwardingEngine, task: Tas
     home: task.home,
     proto: session.proto,
     isAlone: true,
+    largeSteps: task.largeSteps,
     temporary: (bucket) => temporaryKey(keyOfBucket(bucket), count++),
     ...(task.sleep && {rephrase: (request) => (task.rephrased = request)}),
   }

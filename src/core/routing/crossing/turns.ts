@@ -35,12 +35,12 @@ export class Turns {
   }
 
   /** Returns true if the turn must wait for earlier ones. Otherwise it has begun. */
-  take(turn: Turn, buckets: readonly number[]): boolean {
+  take(turn: Turn, buckets: ReadonlySet<number>): boolean {
     const latest = (this.#latest ??= new Array<Turn | undefined>(BUCKET_COUNT))
     for (const bucket of buckets) {
       const earlier = latest[bucket]
       latest[bucket] = turn
-      if (earlier === turn || !earlier?.followers || earlier.followers.at(-1) === turn) continue
+      if (!earlier?.followers || earlier.followers.at(-1) === turn) continue
       earlier.followers.push(turn)
       turn.owed++
     }
