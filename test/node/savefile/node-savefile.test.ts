@@ -228,7 +228,7 @@ describe('a file written while the node is being written to', {tags: ['ci']}, ()
     return round
   }
 
-  it('holds each bucket as it was at one moment: no transaction by half', async () => {
+  it('holds all buckets as they were at one moment: no transaction by half', async () => {
     const folder = makeFolder()
     const saveFile = join(folder, 'data')
     const node = await liveNode({saveFile})
@@ -248,7 +248,7 @@ describe('a file written while the node is being written to', {tags: ['ci']}, ()
     }
     isDone = true
     expect(await writing).toBeGreaterThan(10)
-    let between = 0
+    const moments = new Set<string>()
     for (const copy of copies) {
       const loaded = await liveNode({saveFile: copy})
       const reader = await connectTo(loaded)
@@ -265,11 +265,13 @@ describe('a file written while the node is being written to', {tags: ['ci']}, ()
         expect(map, `map ${pair} of ${copy}`).toBe(value === '' ? '*0\r\n' : `*2\r\n${value}${value}`)
         rounds.add(a!)
       }
-      if (rounds.size > 1) between++
+      // That moment may lie within a round.
+      expect(rounds.size).toBeLessThanOrEqual(2)
+      moments.add([...rounds].join())
       await loaded.stop('next')
     }
-    // Else nothing was written while a file was, and nothing was shown.
-    expect(between).toBeGreaterThan(0)
+    // The saves follow each other at once, so their files differ only if clients wrote meanwhile.
+    expect(moments.size).toBeGreaterThan(1)
   })
 
   it('holds all that was acknowledged before SAVE was asked for', async () => {
