@@ -9,6 +9,7 @@ import {describe, expect, test} from 'vitest'
 import {kill} from '../../../src/verify/sim/faults/outages.ts'
 import {isVoid, runSeed} from '../../../src/verify/sim/seed.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
+import {commitBugs} from './scenarios/commit-bugs.scenario.ts'
 import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
 import {KINDS, type Kind} from '../../../src/verify/workload/kinds.ts'
 import {INJECTED_BUGS, type InjectedBug} from '../../../src/base/injected-bugs.ts'
@@ -123,6 +124,9 @@ const NOT_HUNTED: ByBug<string> = {
   'forget-vote':
     'needs a split election and a crash within a few ms: found by test/core/cluster/consensus/raft-sim.test.ts',
   'drop-replica': 'gives no wrong reply: found by kv chaos, in test/e2e/chaos.test.ts',
+  ...Object.fromEntries(
+    commitBugs.map(([bug]) => [bug, 'needs a fault at one step: found by scenarios/commit-bugs.scenario.ts']),
+  ),
   'search-ungated': 'needs a search just before its master dies: found by scenarios/search.scenario.ts',
   'search-asks-once': 'needs a move during a search: found by scenarios/search.scenario.ts',
   'index-misses-undo': 'needs a script that is undone late: found by scenarios/search.scenario.ts',
