@@ -51,6 +51,8 @@ export interface CommitsPort {
   /** Those that this node has committed for its clients, their further tries, and the waits on this node. */
   readonly counts: {readonly transactions: number; readonly retries: number; readonly waits: number}
   readonly hasPrepared: boolean
+  /** This node's clients whose transaction waits for the end of a CLIENT PAUSE. */
+  readonly paused: ReadonlySet<Session>
   startedServing(bucket: number): void
   work(): void
   tick(): void

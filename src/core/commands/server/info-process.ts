@@ -24,7 +24,7 @@ export function clients(c: Context, facts: HostFacts): readonly Field[] {
     ['cluster_connections', cluster?.links.all.filter(({isConnected}) => isConnected).length ?? 0],
     ['maxclients', facts.maxClients],
     ['client_recent_max_output_buffer', largestOutput],
-    ['blocked_clients', parking.waitingCount + blocking.count],
+    ['blocked_clients', parking.waitingCount + blocking.count + c.engine.commits.paused.size],
     ['tracking_clients', tracking.clientCount],
     ['pubsub_clients', subscribed],
     ['watching_clients', watching],

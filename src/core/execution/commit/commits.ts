@@ -8,7 +8,7 @@
 import {homeOf, type Home} from '../../../record/intent.ts'
 import {Draft} from '../../storage/changes/draft.ts'
 import {Redo} from '../../storage/changes/redo.ts'
-import {NO_BUCKET} from '../session/session.ts'
+import {NO_BUCKET, type Session} from '../session/session.ts'
 import {Branch, type BranchOwner, type Driver} from './branch.ts'
 import {Outcomes} from './outcomes.ts'
 import {Sleepers} from './sleepers.ts'
@@ -26,6 +26,7 @@ export class Commits implements BranchOwner, CommitsPort {
   readonly outcomes: Outcomes = new Outcomes(this)
   readonly sleepers: Sleepers
   readonly counts = {transactions: 0, retries: 0, waits: 0}
+  readonly paused = new Set<Session>()
   /** The branches that have a driver and their transaction's home, by the transaction's id. */
   readonly #homes = new Map<string, Branch>()
   /** For each process that drives transactions, the number of the last one that this node has called aborted. */

@@ -57,8 +57,6 @@ export interface CrossingClient extends Pick<Addressee, 'relayPieces' | 'relay' 
 export class Crossing implements StreamListener {
   /** Set if the request belongs to another sender's batch. It is then the only one. */
   passed: PassedAttempts | null = null
-  /** True while CLIENT PAUSE holds the request. */
-  isPaused = false
   readonly #dispatch: CrossingDispatch
   readonly #streams: SessionStreams
   readonly #client: CrossingClient
@@ -84,6 +82,15 @@ export class Crossing implements StreamListener {
 
   get isWaiting(): boolean {
     return this.#task !== null
+  }
+
+  /** True while CLIENT PAUSE holds the request. */
+  get isPaused(): boolean {
+    return this.#dispatch.engine.commits.paused.has(this.#streams.session)
+  }
+
+  set isPaused(isPaused: boolean) {
+    this.#dispatch.engine.commits.paused[isPaused ? 'add' : 'delete'](this.#streams.session)
   }
 
   /** When the client sent its blocking request, in monotonic ms. Null if the request is not one. */
@@ -362,6 +369,7 @@ export class Crossing implements StreamListener {
     this.#try?.close()
     this.#decider.close()
     this.#requests.length = 0
+    this.isPaused = false
     this.#dropTry()
     this.#task = null
   }
