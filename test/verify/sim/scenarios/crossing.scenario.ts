@@ -12,7 +12,7 @@ import {Sender} from './sender.ts'
 import {check} from './spread.scenario.ts'
 import {AWAY_MS, SERVED_MS} from './words.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
-import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
+import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 import type {Reply} from '../../../../src/verify/workload/types.ts'
 
 const STRAYING = "redis.call('INCR', KEYS[1]); return redis.call('INCR', ARGV[1])"
@@ -39,12 +39,18 @@ const CASES: Readonly<Record<string, Case>> = {
   'a script with an undeclared key': {lines: [['EVAL', STRAYING, '1', 'a', 'c']], reply: 2, values: ['2', '2']},
 }
 
-function* lostAt(stage: Stage, {lines, reply, values}: Case, step: string, lost: 'home' | 'other' | 'entry'): Script {
-  const p = yield* Players.open(stage)
+/** Its first request teaches it that the database is spread. */
+function* readySender(p: Players): Generator<Step, Sender, void> {
   const sender = new Sender(p.cast.route)
   yield* sender.connect(p.entry)
   sender.send(...p.named(['GET a']))
   yield* sender.expect('1')
+  return sender
+}
+
+function* lostAt(stage: Stage, {lines, reply, values}: Case, step: string, lost: 'home' | 'other' | 'entry'): Script {
+  const p = yield* Players.open(stage)
+  const sender = yield* readySender(p)
   sender.send(...p.named(lines))
   // A script's first attempt is handed back.
   if (lines[0]![0] === 'EVAL') {
@@ -75,8 +81,7 @@ function* masterLostAt(stage: Stage, step: string, lost: 'home' | 'other', loss:
 
 function* clientLeavesAt(stage: Stage, step: string): Script {
   const p = yield* Players.open(stage)
-  const sender = new Sender(p.cast.route)
-  yield* sender.connect(p.entry)
+  const sender = yield* readySender(p)
   sender.send(...p.named(TRANSFER))
   yield stage.until(step, () => STEPS[step]!(p))
   sender.line.destroy()
@@ -88,8 +93,7 @@ function* clientLeavesAt(stage: Stage, step: string): Script {
 
 function* allKilledAt(stage: Stage, step: string): Script {
   const p = yield* Players.open(stage)
-  const sender = new Sender(p.cast.route)
-  yield* sender.connect(p.entry)
+  const sender = yield* readySender(p)
   sender.send(...p.named(TRANSFER))
   yield stage.until(step, () => STEPS[step]!(p))
   for (const node of stage.sim.running()) node.kill()

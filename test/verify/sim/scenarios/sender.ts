@@ -70,7 +70,7 @@ export class Sender {
   *connect(i: number): Script {
     if (this.#batch.count > 0) {
       this.#batch.lost()
-      this.flags = {...this.flags, isWatchLost: this.flags.isWatchLost !== undefined}
+      if (this.flags.isWatchLost === false) this.flags = {...this.flags, isWatchLost: true}
     }
     const line = (this.line = new Line(this.#route.node(i), this.#route.database))
     line.write(HELLO_REQUEST)
