@@ -145,11 +145,29 @@ test('kv migrate start --spread follows a Redis, and the cutover warns of what w
   expect(await trial.succeed('exec', 'SCARD', 'large')).toContain('5000')
 })
 
-test('the follower stops at a RENAME across buckets', LONG, async () => {
+test('the follower repeats writes over several buckets, also when it is stopped among them', LONG, async () => {
   needsPrograms('redis-server')
   const {port} = await oldServer()
-  const trial = await Trial.start({}, 1)
-  const {ended} = await new Mover(trial.cluster.ports[0]!).follow(urlOf(port), {spread: 0})
-  await withConnection(port, (old) => pipeline(old, 'SET a 1', 'RENAME a b'))
-  await expect(ended).rejects.toThrow('its keys are in several buckets')
+  const trial = await Trial.start({}, 2)
+  const mover = new Mover(trial.cluster.ports[0]!)
+  let follower = await mover.follow(urlOf(port), {spread: 0})
+  const linesOf = (i: number): string[] => [
+    `RPUSH jobs ${i} ${i + 1000}`,
+    'LMOVE jobs working LEFT RIGHT',
+    'RPOPLPUSH jobs failed',
+    `MSETNX weight:${i} ${-i} name:${i} n${i}`,
+    `SORT working BY weight:* GET name:* GET # LIMIT 0 3 STORE sorted:${i}`,
+    `SADD new a${i} b${i}`,
+    `SMOVE new old a${i}`,
+    `SUNIONSTORE all:${i} new old`,
+    `SET draft ${i} EX 5000`,
+    `COPY draft copy:${i}`,
+    `RENAME draft final:${i}`,
+  ]
+  for (let i = 0; i < 100; i += 25) {
+    await withConnection(port, (old) => pipeline(old, ...Array.from({length: 25}, (_, n) => linesOf(i + n)).flat()))
+    await follower.stop()
+    follower = await mover.follow(urlOf(port))
+  }
+  expect(await mover.verify()).toMatchObject({differences: 0, keys: 604})
 })

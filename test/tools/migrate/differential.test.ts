@@ -1,6 +1,6 @@
 /**
  * Random commands with every option run on a real server. The follower must end with what a real replica has, and an
- * import of the append-only file with what a real server loads from it.
+ * import of the append-only file with what a real server loads from it. One of the followed databases is spread.
  *
  * @module-tag release
  * @module-tag scaled
@@ -100,7 +100,7 @@ test.each(PEERS)('from $name', {timeout: 900_000}, async (peer) => {
   ])
   const replica = await replicaOf(old.port, peer.program)
   const mover = new Mover(followed.address.port)
-  const {ended} = await mover.follow(urlOf(old.port))
+  const {ended} = await mover.follow(urlOf(old.port), {spread: 0})
   const cases = await runCases(old.port, (await oldServer({}, peer.program)).port, seededRandom(runSeed()))
   await Promise.race([mover.caughtUp(), ended])
   await untilReplicated(old.port, replica.port)

@@ -12,16 +12,19 @@ import {keyBucket} from '../../../base/crc16.ts'
 import {tagBucket} from '../../../base/database-tag.ts'
 import {latin1} from '../../../base/latin1.ts'
 import {SPREAD_TAG, type Spread} from '../../../base/spread.ts'
-import {SPLIT_COMMANDS} from '../../../protocol/spread-rules.ts'
 import {keyPlaces, keysAt} from '../../../client/commands/key-positions.ts'
 import {BUCKET_COUNT, PUBLISH_BYTES_MAX} from '../../../constants.ts'
 import {KvError} from '../../../errors.ts'
 import {argumentsOf, isRewritten, rewritten} from '../../../redis-files/newer-commands.ts'
+import {requestOfList, type Request} from '../../../resp/request.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
+import {sendAll} from '../../cluster/bulk-writer.ts'
 import {BucketBatch, NO_TAG, type BucketSender} from '../bucket-sender.ts'
+import {carryKey, crossingWrite, takesSeveralKeys, type Carry, type OnKey} from './crossing-writes.ts'
+import {NeedsSnapshot} from './needs-snapshot.ts'
 import {OpenTransaction} from './open-transaction.ts'
 import {slotHasMoved, tooFewDatabases} from './snapshot-load.ts'
-import type {Request} from '../../../resp/request.ts'
+import type {Reply} from '../../../client/protocol/reply.ts'
 import type {Checkpoint, SpoolState} from './spool.ts'
 
 const NAME_BYTES_MAX = 32
@@ -31,8 +34,11 @@ const SPECIAL = /^(select|flushall|flushdb|s?publish|swapdb|move|copy|function|s
 const NO_KEY: Buffer = Buffer.alloc(0)
 const SENTINEL_CHANNEL = '__sentinel__:hello'
 
-/** The spool cannot bring the buckets up to date. The message says why. */
-export class NeedsSnapshot extends Error {}
+interface Kind {
+  /** In lower case. */
+  readonly name: string
+  readonly kind: 'ignored' | 'special' | 'several keys' | 'plain'
+}
 
 export interface ReplayOptions {
   readonly sender: BucketSender
@@ -101,7 +107,7 @@ export class StreamReplay {
   readonly #had = new Float64Array(BUCKET_COUNT).fill(Number.NaN)
   readonly #changed: Map<number, number>
   /** By a command's name as it was sent. */
-  readonly #kinds = new Map<string, {readonly name: string; readonly kind: 'ignored' | 'special' | 'plain'}>()
+  readonly #kinds = new Map<string, Kind>()
   readonly #tagBuckets: number[] = []
 
   /** `sender.marks` must match the marks in kv. `end`: the spool's end offset. Throws NeedsSnapshot. */
@@ -150,14 +156,12 @@ export class StreamReplay {
       const isWhole = this.#offset === begin + at
       const end = begin + decoder.used
       const {name, kind} = this.#kindOf(request)
-      if (kind === 'special') {
+      if (kind === 'special' || (kind === 'several keys' && this.#tagOf(this.#db) === SPREAD_TAG)) {
         run.end()
-        const waiting = this.#special(name, argumentsOf(request), end)
+        const args = argumentsOf(request)
+        const waiting = kind === 'special' ? this.#special(name, args, end) : this.#ofKeys(name, args, end)
         if (waiting) await waiting
-      } else if (request.argc > 2 && SPLIT_COMMANDS.has(name) && this.#tagOf(this.#db) === SPREAD_TAG) {
-        run.end()
-        this.#split(name, argumentsOf(request), end)
-      } else if (kind === 'plain') {
+      } else if (kind !== 'ignored') {
         const batch = this.#batchOf(name, request, end)
         if (isWhole) run.add(batch, at, decoder.used)
         else batch?.add(argumentsOf(request))
@@ -184,12 +188,16 @@ export class StreamReplay {
     await this.#options.sender.drain()
   }
 
-  #kindOf({argc, buf, off, len}: Request): {readonly name: string; readonly kind: 'ignored' | 'special' | 'plain'} {
+  #kindOf({argc, buf, off, len}: Request): Kind {
     const sent = argc === 0 ? 'ping' : latin1(buf, off[0]!, Math.min(len[0]!, NAME_BYTES_MAX))
     let known = this.#kinds.get(sent)
     if (known !== undefined) return known
     const name = sent.toLowerCase()
-    known = {name, kind: IGNORED.test(name) ? 'ignored' : SPECIAL.test(name) || isRewritten(name) ? 'special' : 'plain'}
+    const ordinary = takesSeveralKeys(name) ? 'several keys' : 'plain'
+    known = {
+      name,
+      kind: IGNORED.test(name) ? 'ignored' : SPECIAL.test(name) || isRewritten(name) ? 'special' : ordinary,
+    }
     this.#kinds.set(sent, known)
     return known
   }
@@ -233,15 +241,18 @@ export class StreamReplay {
     return end <= had ? null : this.#options.sender.of(bucket).select(tag, this.#time)
   }
 
-  /** For a command whose first argument is a key. */
-  #add(args: Buffer[], end: number): undefined {
-    this.#ofDatabase(this.#db, end, args[1])?.add(args)
+  #add(command: OnKey, end: number): undefined {
+    this.#ofDatabase(this.#db, end, command[1])?.add(command)
   }
 
-  /** For MSET, JSON.MSET, DEL and UNLINK in the spread database. */
-  #split(name: string, [word, ...rest]: Buffer[], end: number): void {
-    const step = name === 'mset' ? 2 : name === 'json.mset' ? 3 : 1
-    for (let i = 0; i < rest.length; i += step) this.#add([word!, ...rest.slice(i, i + step)], end)
+  /** For a command that may have several keys. */
+  #ofKeys(name: string, args: Buffer[], end: number): Promise<void> | undefined {
+    const isSpread = this.#tagOf(this.#db) === SPREAD_TAG
+    const write = isSpread ? crossingWrite(name, args, this.#options.state.attempt) : null
+    if (write === null) this.#batchOf(name, requestOfList(args), end)?.add(args)
+    else if (!Array.isArray(write)) return this.#carry(write, this.#db, end)
+    else for (const command of write) this.#add(command, end)
+    return undefined
   }
 
   #special(name: string, args: Buffer[], end: number): Promise<void> | undefined {
@@ -249,18 +260,17 @@ export class StreamReplay {
     const numberAt = (i: number): number => Number(args[i]!.toString())
     if (isRewritten(name)) {
       const other = rewritten(name, args)
-      return other === null ? undefined : this.#add(other, end)
+      return other === null ? undefined : this.#add([other[0]!, other[1]!, ...other.slice(2)], end)
     }
     if (name === 'function' || name === 'script') return changeScripts(args)
     if (name === 'swapdb') return this.#swap(numberAt(1), numberAt(2))
-    if (name === 'move') return this.#transfer({key: args[1]!, to: args[1]!, db: numberAt(2), isMove: true}, end)
+    if (name === 'move') return this.#carry(carryKey(args[1]!, args[1]!, true), numberAt(2), end)
     if (name === 'copy') {
       const at = args.findLastIndex((arg, i) => i > 2 && arg.toString().toUpperCase() === 'DB')
-      if (at < 0) return this.#add(args, end)
+      if (at >= 0 && numberAt(at + 1) !== this.#db)
+        return this.#carry(carryKey(args[1]!, args[2]!, false), numberAt(at + 1), end)
       // A later SWAPDB may have given the number another meaning in kv already.
-      if (numberAt(at + 1) === this.#db)
-        return this.#add([...args.slice(0, 3), ...args.slice(3).filter(isReplace)], end)
-      return this.#transfer({key: args[1]!, to: args[2]!, db: numberAt(at + 1), isMove: false}, end)
+      return this.#ofKeys(name, [...args.slice(0, 3), ...args.slice(3).filter(isReplace)], end)
     }
     if (name === 'select') {
       this.#db = numberAt(1)
@@ -297,26 +307,35 @@ export class StreamReplay {
   }
 
   /**
-   * MOVE and COPY between databases, which have succeeded on the source. The origin does not go on until the
-   * destination has the value, so after a crash the value can be read again.
+   * Takes values from the selected database to a key of database `db`. Their buckets do not go on until the target has
+   * them, so after a crash they can be read again.
    */
-  async #transfer(what: {key: Buffer; to: Buffer; db: number; isMove: boolean}, end: number): Promise<void> {
-    const {sender} = this.#options
-    const [origin, destination] = [
-      this.#bucketOf(this.#tagOf(this.#db), what.key),
-      this.#bucketOf(this.#tagOf(what.db), what.to),
-    ]
+  async #carry(carry: Carry, db: number, end: number): Promise<void> {
+    const destination = this.#bucketOf(this.#tagOf(db), carry.target)
     if (this.#had[destination]! < end) {
-      if (this.#had[origin]! >= end) throw new NeedsSnapshot('kv has lost a key that came from another database')
       await this.#drain()
-      const reading = new BucketBatch().select(this.#tagOf(this.#db))
-      const [payload, at] = await sender.read(origin, reading.add(['DUMP', what.key]).add(['PEXPIRETIME', what.key]))
-      if (!Buffer.isBuffer(payload)) throw new NeedsSnapshot('kv lacks a key that the old server has moved')
-      const restore = ['RESTORE', what.to, Math.max(0, Number(at)), payload, 'REPLACE', 'ABSTTL']
-      this.#ofDatabase(what.db, end, what.to)!.add(restore)
-      if (origin !== destination) await this.#drain()
+      const commands = await carry.write((reads) => this.#read(reads, end))
+      const batch = this.#ofDatabase(db, end, carry.target)!
+      for (const command of commands) batch.add(command)
+      // If the source has the same bucket, both changes must come under one mark.
+      if (carry.rest === undefined || this.#bucketOf(this.#tagOf(this.#db), carry.rest[1]) !== destination)
+        await this.#drain()
     } else this.#changed.set(destination, end)
-    if (what.isMove) this.#ofDatabase(this.#db, end, what.key)?.add(['DEL', what.key])
+    if (carry.rest) this.#add(carry.rest, end)
+  }
+
+  /** The replies as they were before the command that ends at this offset. */
+  async #read(commands: readonly OnKey[], end: number): Promise<Reply[]> {
+    const tag = this.#tagOf(this.#db)
+    const replies: Reply[] = []
+    const byBucket = Map.groupBy(commands.keys(), (i) => this.#bucketOf(tag, commands[i]![1]))
+    await sendAll(byBucket, async ([bucket, own]) => {
+      if (this.#had[bucket]! >= end) throw new NeedsSnapshot('kv has lost a value that came from another bucket')
+      const batch = new BucketBatch().select(tag)
+      for (const i of own) batch.add(commands[i]!)
+      for (const [n, reply] of (await this.#options.sender.read(bucket, batch)).entries()) replies[own[n]!] = reply
+    })
+    return replies
   }
 }
 

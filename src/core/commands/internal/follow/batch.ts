@@ -166,8 +166,7 @@ export class Batch implements Rest {
     if (database === null) return bucketOfKeys(command, request) === bucket ? null : 'a key is of another bucket'
     tagKeys(command, request, database.prefix)
     if (!database.isSpread) return null
-    if (bucketOfKeys(command, request) !== bucket)
-      return 'its keys are in several buckets, which the spread database refuses'
+    if (bucketOfKeys(command, request) !== bucket) return 'a key is of another bucket'
     return keysRefusal(engine.databases.spread, command, request)
   }
 

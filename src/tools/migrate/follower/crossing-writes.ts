@@ -1,0 +1,146 @@
+/**
+ * Describes a write of the old server whose keys are in several buckets of the spread database, as commands on one
+ * bucket each. No client reads a followed bucket, so they need not be atomic. The write has succeeded on the old server,
+ * so its conditions are not checked again.
+ */
+import {keyBucket} from '../../../base/crc16.ts'
+import {keyPlaces, keysAt} from '../../../client/commands/key-positions.ts'
+import {patternParts, patternPlaces} from '../../../core/execution/database/sort-patterns.ts'
+import {keyOfBucket} from '../../../protocol/migration.ts'
+import {requestOfList} from '../../../resp/request.ts'
+import {NeedsSnapshot} from './needs-snapshot.ts'
+import type {Reply} from '../../../client/protocol/reply.ts'
+
+/** A command whose first argument is a key. */
+export type OnKey = readonly [name: string | Buffer, key: Buffer, ...rest: (string | number | Buffer)[]]
+export type Read = (commands: readonly OnKey[]) => Promise<readonly Reply[]>
+
+/** A write that takes values to the bucket of its target. */
+export interface Carry {
+  readonly target: Buffer
+  /** The commands for the target's bucket. `read` sees the keys as they were before the write. */
+  write(read: Read): Promise<(readonly (string | number | Buffer)[])[]>
+  /** What happens to the source afterwards. */
+  readonly rest?: OnKey
+}
+
+/** The number of operands of the options that may come before STORE, and the index of each command's first option. */
+const OPERANDS: Readonly<Record<string, number>> = {BY: 1, GET: 1, LIMIT: 2, COUNT: 1, STORE: 1, STOREDIST: 1}
+const FIRST_OPTION: Readonly<Record<string, number>> = {sort: 2, georadius: 6, georadiusbymember: 5}
+
+const wordOf = (arg: Buffer): string => arg.toString('latin1', 0, 16).toUpperCase()
+const bucketOf = (key: Buffer): number => keyBucket(key, 0, key.length)
+
+/** `name` is in lower case, here and below. */
+export function takesSeveralKeys(name: string): boolean {
+  const {first, last, countAt} = keyPlaces(name)
+  return first !== last || countAt > 0 || name in FIRST_OPTION
+}
+
+/**
+ * Null if the write has one bucket. A list is its commands, which are independent of each other. `unique` is a part of
+ * the names of temporary keys.
+ */
+export function crossingWrite(name: string, args: readonly Buffer[], unique: string): OnKey[] | Carry | null {
+  const places = [...keysAt(keyPlaces(name), args.length, (i) => wordOf(args[i]!)), ...storePlace(name, args)]
+  const patterns = name === 'sort' ? patternPlaces(requestOfList(args)) : []
+  if (patterns.length === 0 && new Set(places.map((i) => bucketOf(args[i]!))).size < 2) return null
+  const [word, source, target] = args as [Buffer, Buffer, Buffer]
+  switch (name) {
+    case 'del':
+    case 'unlink':
+    case 'json.mset':
+      return places.map((i) => [word, args[i]!, ...args.slice(i + 1, i + keyPlaces(name).step)])
+    case 'mset':
+    case 'msetnx':
+    case 'msetex': {
+      const options = args.slice(places.at(-1)! + 2).filter((one) => !/^[NX]X$/.test(wordOf(one)))
+      return places.map((i) => ['SET', args[i]!, args[i + 1]!, ...options])
+    }
+    case 'smove':
+      return [
+        ['SREM', source, args[3]!],
+        ['SADD', target, args[3]!],
+      ]
+    case 'rename':
+    case 'renamenx':
+    case 'copy':
+      return carryKey(source, target, name !== 'copy')
+    case 'rpoplpush':
+      return carryElement(source, target, false, true)
+    case 'lmove':
+      return carryElement(source, target, wordOf(args[3]!) === 'LEFT', wordOf(args[4]!) === 'LEFT')
+    default:
+      return onCopies(args, name in FIRST_OPTION ? places.toReversed() : places, patterns, unique)
+  }
+}
+
+/** The index of the key after the last STORE, if there is one. */
+function storePlace(name: string, args: readonly Buffer[]): number[] {
+  let places: number[] = []
+  for (let i = FIRST_OPTION[name] ?? args.length; i < args.length; i += 1 + (OPERANDS[wordOf(args[i]!)] ?? 0))
+    if (wordOf(args[i]!).startsWith('STORE')) places = [i + 1]
+  return places
+}
+
+/** RENAME, COPY and MOVE. */
+export function carryKey(source: Buffer, target: Buffer, isMove: boolean): Carry {
+  const write: Carry['write'] = async (read) => {
+    const [payload, at] = await read([
+      ['DUMP', source],
+      ['PEXPIRETIME', source],
+    ])
+    return [['RESTORE', target, Math.max(0, Number(at)), required(payload), 'REPLACE', 'ABSTTL']]
+  }
+  return {target, write, ...(isMove && {rest: ['DEL', source]})}
+}
+
+function carryElement(source: Buffer, target: Buffer, popsLeft: boolean, pushesLeft: boolean): Carry {
+  const write: Carry['write'] = async (read) => {
+    const [element] = await read([['LINDEX', source, popsLeft ? 0 : -1]])
+    return [[pushesLeft ? 'LPUSH' : 'RPUSH', target, required(element)]]
+  }
+  return {target, write, rest: [popsLeft ? 'LPOP' : 'RPOP', source]}
+}
+
+function required(value: Reply | undefined): Buffer {
+  if (!Buffer.isBuffer(value)) throw new NeedsSnapshot('kv lacks a value that the old server has moved')
+  return value
+}
+
+/**
+ * Runs the command itself in its target's bucket, on copies of the keys that it reads elsewhere. A copy's name is that of
+ * its key behind a prefix, so the same prefix makes a pattern of SORT name copies.
+ */
+function onCopies(
+  args: readonly Buffer[],
+  [targetAt, ...sourcePlaces]: readonly number[],
+  patterns: readonly number[],
+  unique: string,
+): Carry {
+  const target = args[targetAt!]!
+  const prefix = Buffer.from(`kv:migrate:${keyOfBucket(bucketOf(target))}${unique}:`)
+  const copyOf = (key: Buffer): Buffer => Buffer.concat([prefix, key])
+  const places = sourcePlaces.filter((i) => bucketOf(args[i]!) !== bucketOf(target))
+  const write: Carry['write'] = async (read) => {
+    const [elements] = patterns.length === 0 ? [[]] : await read([['SORT_RO', args[1]!, 'BY', 'nosort']])
+    const keys = [...places.map((i) => args[i]!), ...patterns.flatMap((i) => keysOf(args[i]!, elements as Buffer[]))]
+    const distinct = [...new Map(keys.map((key) => [key.toString('latin1'), key])).values()]
+    const payloads = await read(distinct.map((key) => ['DUMP', key]))
+    const copies = distinct.flatMap((key, i) => (payloads[i] ? [[copyOf(key), required(payloads[i])] as const] : []))
+    const renamed = new Set([...places, ...patterns])
+    return [
+      ...copies.map(([name, payload]) => ['RESTORE', name, 0, payload]),
+      args.map((arg, i) => (renamed.has(i) ? copyOf(arg) : arg)),
+      ...copies.map(([name]) => ['DEL', name]),
+    ]
+  }
+  return {target, write}
+}
+
+/** The keys that a pattern of SORT names for these elements. */
+function keysOf(pattern: Buffer, elements: readonly Buffer[]): Buffer[] {
+  const {star, keyEnd} = patternParts(pattern)
+  const [before, behind] = [pattern.subarray(0, star), pattern.subarray(star + 1, keyEnd)]
+  return star < 0 ? [] : elements.map((element) => Buffer.concat([before, element, behind]))
+}
