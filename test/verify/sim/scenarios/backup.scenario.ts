@@ -33,7 +33,7 @@ function digestOf(keyspace: Keyspace, bucket: number): string {
   return digest.text
 }
 
-class Operator {
+export class Operator {
   readonly store = new BucketStore()
   readonly #stage: Stage
   readonly #sessions = new Map<SimNode, Session>()
@@ -117,6 +117,10 @@ class Operator {
       if (!(yield* this.read('READ'))) continue
       yield* this.read('HOLD', '500')
       let isCut = yield* this.read('READ')
+      for (let reads = 0; !isCut && reads < TRIES; reads++) {
+        yield this.#stage.wait(1)
+        isCut = yield* this.read('READ')
+      }
       const wrong = [...this.#sources].filter(
         ([bucket, {engine}]) => digestOf(engine.keyspace, bucket) !== digestOf(this.store.effects.keyspace, bucket),
       )

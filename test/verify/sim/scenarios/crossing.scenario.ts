@@ -5,8 +5,10 @@
 import {DATABASE_PATIENCE_MS} from '../../../../src/constants.ts'
 import {formatBuckets} from '../../../../src/base/bucket-ranges.ts'
 import {NO_NODE} from '../../../../src/core/cluster/map/layout.ts'
+import {Change} from '../../../../src/record/change.ts'
 import {SETTLE_MS, type Lines} from './route.ts'
 import {Players, TRANSFER, leftOver, scenario} from './players.ts'
+import {Operator} from './backup.scenario.ts'
 import {commitBugs} from './commit-bugs.scenario.ts'
 import {Sender} from './sender.ts'
 import {check} from './spread.scenario.ts'
@@ -117,6 +119,29 @@ function* bucketsMove(stage: Stage, letter: 'a' | 'c'): Script {
   yield stage.must('the bucket moves although it is always held', () => stage.isServedBy(bucket, p.entry), 1000)
   for (const client of clients) yield* client.expect()
   yield* p.read(...Array<Reply>(2).fill(`${1 + 3 * ROUNDS}`))
+}
+
+/** Each transaction counts in both keys, so every backup must have equal values. */
+function* backupsAmong(stage: Stage, lost: 'home' | 'other'): Script {
+  const p = yield* Players.open(stage)
+  const operator = new Operator(stage)
+  const {keyspace} = operator.store.effects
+  const valueOf = (letter: 'a' | 'c'): string => {
+    const [key, change] = [Buffer.from(p.cast.named([letter])[0]!), new Change()]
+    const node = keyspace.find(p.cast.bucketOf(letter), keyspace.hash(key, 0, key.length), key, 0, key.length)
+    keyspace.types.of(node).read(node, change)
+    return change.value.toString('latin1', change.valueOff, change.valueOff + change.valueLen)
+  }
+  const clients = [p.cast.route.connect(p.entry), p.cast.route.connect(p.entry)]
+  const seen = new Set<string>()
+  for (let i = 0; i < 6; i++) {
+    for (const client of clients) for (let n = 0; n < 100; n++) client.send(...p.named(TRANSFER))
+    if (i === 3) stage.lose(p[lost], 'kill')
+    yield* operator.finishBackup()
+    if (valueOf('a') !== valueOf('c')) stage.sim.violated('a backup has half of a transaction')
+    seen.add(valueOf('a'))
+  }
+  yield stage.until('transactions have run between the backups', () => seen.size > 4, 0)
 }
 
 /** The question reaches the home before the transaction does. */
@@ -248,6 +273,9 @@ export const crossing: readonly Scenario[] = [
     scenario(`clients block on two buckets while the ${lost} master dies`, (stage) =>
       blockedThroughFailover(stage, lost),
     ),
+  ),
+  ...(['home', 'other'] as const).map((lost) =>
+    scenario(`backups have whole transactions while the ${lost} master dies`, (stage) => backupsAmong(stage, lost)),
   ),
   ...Object.keys(STEPS).flatMap((step) => [
     scenario(`a client disconnects when ${step}`, (stage) => clientLeavesAt(stage, step)),
