@@ -77,7 +77,7 @@ function splitStep({command, request}: QueuedCommand, masters?: ArrayLike<number
     const {bucket, requests} = piece(i)
     return {bucket, request: requests[0]!}
   })
-  return {calls, merge: (replies) => Buffer.concat(merge(replies))}
+  return {calls, merge: (replies) => merge(replies)[0]!}
 }
 
 function hasLongKey(queued: QueuedCommand): boolean {

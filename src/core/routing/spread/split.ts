@@ -3,7 +3,7 @@
  * master, because the buckets of one master fail over to different replicas.
  */
 import {keyBucket} from '../../../base/crc16.ts'
-import {arrayElements, isErrorReply} from '../../../resp/reply-elements.ts'
+import {arrayElements, interleaved, isErrorReply} from '../../../resp/reply-elements.ts'
 import {Request} from '../../../resp/request.ts'
 import {MAY_REPLICATE, mayWrite, type Command} from '../../execution/command/command.ts'
 import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
@@ -71,7 +71,7 @@ export function splitRequest(command: Command, request: Request, masters?: Array
   const merge = (replies: readonly Buffer[]): readonly Buffer[] => {
     const error = errorOf(replies, isWrite)
     if (error !== null || fullName.endsWith('mset') || fullName === 'watch') return [error ?? replies[0]!]
-    return fullName.endsWith('mget') ? valuesInOrder(replies, order) : [sumOf(replies)]
+    return [fullName.endsWith('mget') ? interleaved(replies, order) : sumOf(replies)]
   }
   return {count: buckets.length, piece, merge, ...(fullName === 'watch' && {exclusive: 'watch'})}
 }
@@ -152,13 +152,6 @@ function errorOf(replies: readonly Buffer[], isWrite: boolean): Buffer | null {
   if (error === null || !isWrite || errors.length === replies.length || error.equals(UNKNOWN_REPLY)) return error
   const cause = error.toString('latin1', 1, error.length - 2)
   return Buffer.from(`-ERR outcome unknown: only some of the keys were changed (${cause})\r\n`, 'latin1')
-}
-
-function valuesInOrder(replies: readonly Buffer[], order: Int32Array): Buffer[] {
-  const values = replies.map((reply) => arrayElements(reply).reverse())
-  const merged: Buffer[] = [Buffer.from(`*${order.length}\r\n`)]
-  for (const piece of order) merged.push(values[piece]!.pop()!)
-  return merged
 }
 
 function sumOf(replies: readonly Buffer[]): Buffer {
