@@ -125,3 +125,23 @@ test('a search is answered while transactions hold its keys all the time', LONG,
     expect(await pipeline(searcher, 'FT.SEARCH owners @name:{Ada} LIMIT 0 0', 'DBSIZE')).toEqual([['10'], '20'])
   await bank.close()
 })
+
+test.each([2, 3])('a search in a transaction or script sees its changes, in RESP%i', LONG, async (proto) => {
+  const trial = await Trial.start({spread: 0})
+  await trial.send('FT.CREATE owners SCHEMA name TAG', ...ACCOUNTS.map((one) => `HSET ${one} name Ada`))
+  const count = 'FT.SEARCH owners @name:{Ada} LIMIT 0 0'
+  const listing = 'FT.SEARCH owners @name:{Bob} SORTBY name'
+  const changes = ['HSET account:1 name Bob', 'DEL account:2', 'PEXPIREAT account:3 1']
+  const script = "redis.call('HSET', 'new', 'name', 'Ada') return redis.call('FT.SEARCH', 'owners', '*', 'LIMIT', 0, 0)"
+  await withConnection(trial.port, async (client) => {
+    const send = async (...lines: (string | Arg[])[]): Promise<unknown> => (await pipeline(client, ...lines)).at(-1)
+    await send(`HELLO ${proto}`, 'SELECT 1')
+    const before = await trial.send(count)
+    const replies = await send('MULTI', 'SELECT 0', ...changes, count, listing, 'EXEC')
+    const after = await pipeline(client, count, listing)
+    expect(replies).toEqual(['OK', '0', '1', '1', ...after])
+    expect([before, await trial.send(count)]).toEqual([['10'], ['7']])
+    expect(await send(['EVAL', script, 0])).toEqual(['9'])
+    await expect(send('MULTI', 'FT.INFO none', 'EXEC')).rejects.toThrow('Unknown index name')
+  })
+})

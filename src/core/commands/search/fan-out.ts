@@ -69,10 +69,9 @@ function* askRound(
     const reply = replies.get(share)
     const error = reply && isErrorReply(reply) ? reply.toString('latin1', 1, reply.length - 2) : null
     if (error !== null && !error.startsWith('CLUSTERDOWN')) throw new SearchError(error)
-    const rows = reply && error === null ? yield* readRows(reply, meter) : [[0, share.ranges]]
-    const [total, missing] = rows[0] as [number, string]
-    if (missing !== share.ranges) parts.push({total, rows: rows.slice(1)})
-    left = left.concat(parseBuckets(missing)!)
+    const part = reply && error === null ? yield* readPart(reply, meter) : null
+    if (part !== null && part.left !== share.ranges) parts.push(part)
+    left = left.concat(parseBuckets(part?.left ?? share.ranges)!)
   }
   return left
 }
@@ -82,4 +81,11 @@ export function writePart(out: ReplyWriter, {total, rows}: Part, left: readonly 
   out.array(1 + rows.length)
   writeValue(out, [total, formatBuckets(left)], true)
   return writeRows(rows, meter, (row) => writeValue(out, row, true))
+}
+
+/** Reads what `writePart` has written. `left` is the ranges of the buckets that were skipped. */
+export function* readPart(reply: Buffer, meter: Meter): Work<Part & {readonly left: string}> {
+  const rows = yield* readRows(reply, meter)
+  const [total, left] = rows[0] as [number, string]
+  return {total, left, rows: rows.slice(1)}
 }

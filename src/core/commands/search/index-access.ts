@@ -24,19 +24,14 @@ import type {Upkeep} from '../../storage/search/upkeep.ts'
 export const ERR_INDEX_DENIED = 'NOPERM User does not have the required permissions to query the index'
 const ARGUMENTS_MAX = 100_000
 
-/** Null if the request was refused, or waits for a flush to drop its indexes. */
-function searchWords(c: Context): string[] | null {
-  const {engine, session, request} = c
+/** Like `wordsOfRequest`, for a client's request. Throws a SearchError. */
+export function searchWords(c: Context): string[] {
   let bytes = 0
-  for (let i = 0; i < c.argc; i++) bytes += request.len[i]!
-  if (bytes > SEARCH_REQUEST_BYTES_MAX || c.argc > ARGUMENTS_MAX)
-    c.fail(`ERR an FT command may have at most ${SEARCH_REQUEST_BYTES_MAX / 2 ** 20} MB and ${ARGUMENTS_MAX} arguments`)
-  else if (engine.search.pendingDrops === 0 || session.inTransaction) return wordsOfRequest(c)
-  else {
-    engine.parking.waitForUnpause(session)
-    c.verdict = PARKED
-  }
-  return null
+  for (let i = 0; i < c.argc; i++) bytes += c.request.len[i]!
+  if (bytes <= SEARCH_REQUEST_BYTES_MAX && c.argc <= ARGUMENTS_MAX) return wordsOfRequest(c)
+  throw new SearchError(
+    `ERR an FT command may have at most ${SEARCH_REQUEST_BYTES_MAX / 2 ** 20} MB and ${ARGUMENTS_MAX} arguments`,
+  )
 }
 
 /** The arguments after the command's name. */
@@ -101,9 +96,13 @@ export function searchErrorText(error: unknown): string {
 /** Makes a handler of a function that takes the arguments as text, and throws its errors. */
 export function searchHandler(run: (c: Context, words: string[]) => void): Handler {
   return (c) => {
-    const words = searchWords(c)
+    const {engine, session} = c
     try {
-      if (words !== null) run(c, words)
+      const words = searchWords(c)
+      if (engine.search.pendingDrops === 0 || session.inTransaction) return run(c, words)
+      // A flush has yet to drop its indexes.
+      engine.parking.waitForUnpause(session)
+      c.verdict = PARKED
     } catch (error) {
       c.fail(searchErrorText(error))
     }

@@ -4,7 +4,7 @@
  */
 import {Meter, type Work} from '../../../json/meter.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
-import {SearchError} from '../../../search/arguments.ts'
+import {SearchError, excerpt} from '../../../search/arguments.ts'
 import {AggregateTask} from '../../../search/tasks/aggregate-task.ts'
 import {infoTask} from '../../../search/tasks/info-task.ts'
 import {SearchTask} from '../../../search/tasks/search-task.ts'
@@ -23,16 +23,18 @@ import {
   ownerOfSession,
   searchErrorText,
   searchHandler,
+  searchWords,
   wordsOfRequest,
 } from './index-access.ts'
 import {coverageOf, readHere, withTimeout, type Reading} from './read-here.ts'
 import type {Part, Task} from '../../../search/tasks/task.ts'
+import type {Command} from '../../execution/command/command.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 import type {Handler} from '../../execution/handlers.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {Upkeep} from '../../storage/search/upkeep.ts'
 
-const ERR_NEEDS_DATABASE = 'ERR a transaction or script can search only an ordinary database of the standalone port'
+const ERR_NEEDS_DATABASE = 'ERR a transaction or script can search only on the standalone port'
 const ERR_KEEPS_CHANGING = 'TRYAGAIN The index or its buckets kept changing during the search'
 /** After so many spoiled attempts the node asks itself as it would any master, which pauses between them. */
 const ATTEMPTS_HERE = 3
@@ -82,21 +84,32 @@ function* withErrorReply(job: JobContext, steps: Steps<ReplyHead | void>): Steps
   }
 }
 
-/** `missing`: the command's error for an unknown index, whose text libraries match. */
-export function queryHandler(missing: (name: string) => string): Handler {
-  return searchHandler((c, [name, ...args]) => {
-    const {engine, session, command} = c
-    if (indexNamed(c, name!, missing(name!)).keys.onlyBucket < 0 && session.inTransaction)
-      return c.fail(ERR_NEEDS_DATABASE)
-    const owner = ownerOfSession(engine, session)
-    const mayWait = !session.inTransaction
-    const find = (): Upkeep => {
-      const upkeep = engine.search.indexes.find(mayWait ? ownerOfSession(engine, session) : owner, name!)
-      if (upkeep && mayUseIndex({engine, session, command}, upkeep.index.schema, 'read')) return upkeep
-      throw new SearchError(upkeep ? ERR_INDEX_DENIED : missing(name!))
-    }
-    startSearchJob(c, (job) => query({engine, job, mayWait}, session, find, [command.fullName, ...args]))
-  })
+/** The command's error for an unknown index. Libraries match its text. */
+function unknownIndex({fullName}: Command, name: string): string {
+  if (fullName === 'ft.info') return 'Unknown index name'
+  return fullName === 'ft.tagvals' ? 'Unknown Index name' : `${excerpt(name)}: no such index`
+}
+
+export const queryHandler: Handler = searchHandler((c, [name, ...args]) => {
+  const {engine, session, command} = c
+  const missing = unknownIndex(command, name!)
+  if (indexNamed(c, name!, missing).keys.onlyBucket < 0 && session.inTransaction) return c.fail(ERR_NEEDS_DATABASE)
+  const owner = ownerOfSession(engine, session)
+  const mayWait = !session.inTransaction
+  const find = (): Upkeep => {
+    const upkeep = engine.search.indexes.find(mayWait ? ownerOfSession(engine, session) : owner, name!)
+    if (upkeep && mayUseIndex({engine, session, command}, upkeep.index.schema, 'read')) return upkeep
+    throw new SearchError(upkeep ? ERR_INDEX_DENIED : missing)
+  }
+  startSearchJob(c, (job) => query({engine, job, mayWait}, session, find, [command.fullName, ...args]))
+})
+
+/** Checks and parses the request, for a caller that asks the masters itself. Throws a SearchError. */
+export function queryOf(c: Context): Pick<Reading, 'upkeep' | 'task' | 'meter'> {
+  const [name, ...args] = searchWords(c)
+  const upkeep = indexNamed(c, name!, unknownIndex(c.command, name!))
+  const meter = new Meter()
+  return {upkeep, meter, task: taskOf(c.engine, c.session, upkeep, [c.command.fullName, ...args], meter)}
 }
 
 function* query(
@@ -140,9 +153,10 @@ export function dbsearch(c: Context): void {
   const [id, ranges, ...words] = wordsOfRequest(c)
   const upkeep = engine.search.indexes.all.find((one) => one.id === id)
   if (!upkeep || !coverageOf(engine, upkeep, ranges!).mask.includes(1)) return c.out.error(ERR_NO_MASTER)
-  startSearchJob(c, (job) =>
-    answerNode({engine, job, upkeep, meter: new Meter(), mayWait: true}, session, ranges!, words),
-  )
+  const mayWait = !session.inTransaction
+  // In a transaction the request comes with its client's protocol.
+  c.out.proto = 2
+  startSearchJob(c, (job) => answerNode({engine, job, upkeep, meter: new Meter(), mayWait}, session, ranges!, words))
 }
 
 function* answerNode(

@@ -76,7 +76,10 @@ export function* readHere(
 }
 
 /** The timeout counts the request's own work, so a busy node does not make a cheap query fail. */
-export function* withTimeout<Result>({engine, task}: Reading, work: Work<Result>): Work<Result> {
+export function* withTimeout<Result>(
+  {engine, task}: Pick<Reading, 'engine' | 'task'>,
+  work: Work<Result>,
+): Work<Result> {
   const ms = task.timeoutMs ?? engine.search.timeoutMs
   for (let left = ms * COST_PER_MS || Infinity; left > 0;) {
     const step = work.next()

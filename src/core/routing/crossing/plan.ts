@@ -3,8 +3,10 @@
  * a generator, which yields a round and gets its replies. The buckets stay held until it returns, so it can decide by
  * what it has read. It may be dropped at any yield, and is then made again for the next try.
  */
+import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 import {keyBucket} from '../../../base/crc16.ts'
 import {requestOfList, type Request} from '../../../resp/request.ts'
+import type {Context} from '../../execution/context.ts'
 import type {QueuedCommand} from '../../execution/session/session.ts'
 import type {ForwardingEngine} from '../host.ts'
 
@@ -41,6 +43,8 @@ export type Plan<Result = Buffer> = Generator<Round | Rest, Result, Buffer[]>
 /** What a plan knows of its transaction. */
 export interface Planner {
   readonly engine: ForwardingEngine
+  /** The client's own context on this node, in which its scripts run. */
+  readonly context: Context
   /** Commands without keys run on the master of this bucket. */
   readonly home: number
   /** The protocol of the replies. */
@@ -111,6 +115,10 @@ export function bulkOf(reply: Buffer): Buffer | null {
 
 export function integerOf(reply: Buffer): number {
   return Number(reply.toString('latin1', 1))
+}
+
+export function* holdAll(): Plan<void> {
+  yield {calls: [], holds: bucketsWhere(() => true)}
 }
 
 /** Runs a plan as a part of another. `change` adapts each of its rounds. */

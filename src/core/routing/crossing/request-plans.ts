@@ -5,12 +5,9 @@ import {runAcross, type ScriptTries} from '../../execution/script-runner/crossin
 import {IN_RESP3, NEEDS_ROOM, OF_SCRIPT} from '../branch-protocol.ts'
 import {planOf, stepOf} from './command-plans.ts'
 import {arrayOf, keyPlacesOf, within, type Plan, type Planner, type Step} from './plan.ts'
-import type {Context} from '../../execution/context.ts'
 import type {QueuedCommand} from '../../execution/session/session.ts'
 
 export interface RequestPlanner extends Planner {
-  /** The client's own context on this node, in which its scripts run. */
-  readonly context: Context
   readonly scripts: ScriptTries
 }
 

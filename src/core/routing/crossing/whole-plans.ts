@@ -1,5 +1,6 @@
 /** Commands about the whole database, inside a transaction or script. They hold every bucket, which is slow. */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
+import {INDEX_READS} from '../../../protocol/spread-rules.ts'
 import {arrayElements, isErrorReply} from '../../../resp/reply-elements.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {cursorBucket} from '../../execution/database/spread-cursor.ts'
@@ -9,6 +10,7 @@ import {
   bulkOf,
   callOf,
   errorReply,
+  holdAll,
   integerOf,
   isWord,
   onKey,
@@ -16,6 +18,7 @@ import {
   type Plan,
   type Planner,
 } from './plan.ts'
+import {search} from './search-plan.ts'
 import type {QueuedCommand} from '../../execution/session/session.ts'
 
 const SCAN_COUNT = '4096'
@@ -32,10 +35,7 @@ export const WHOLE_PLANS: Readonly<Record<string, (p: Planner, queued: QueuedCom
     return keys[Math.floor(engine.chance() * keys.length)] ?? Buffer.from(proto === 3 ? '_\r\n' : '$-1\r\n')
   },
   flushdb,
-}
-
-function* holdAll(): Plan<void> {
-  yield {calls: [], holds: bucketsWhere(() => true)}
+  ...Object.fromEntries(INDEX_READS.map((name) => [name, search])),
 }
 
 function* dbsize({engine}: Planner): Plan {
