@@ -6,7 +6,7 @@
 import type {HandedLogins} from './session/handed-logins.ts'
 import type {Users} from './acl/users.ts'
 import type {Figures} from './stats/ledger.ts'
-import type {Blocking} from './waiting/blocking.ts'
+import type {Blocking, BlockedRequest} from './waiting/blocking.ts'
 import type {Tuning} from '../cluster/tuning.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 import type {CommandTable} from './command/command-table.ts'
@@ -53,6 +53,14 @@ export interface CommitsPort {
   readonly hasPrepared: boolean
   /** This node's clients whose transaction waits for the end of a CLIENT PAUSE. */
   readonly paused: ReadonlySet<Session>
+  /** This node's clients that block on keys of several buckets. */
+  readonly blocked: ReadonlySet<Session>
+  /** Any node's clients that block on this node's keys and on others. */
+  readonly sleepers: {
+    readonly keyCount: number
+    comesBefore(key: Buffer, blocked: BlockedRequest): boolean
+    wakeAll(): void
+  }
   startedServing(bucket: number): void
   work(): void
   tick(): void

@@ -4,9 +4,14 @@
  *
  * From HOLD or PEEK until VOTE or ABORT, the stream's ordinary requests are *calls*: they run in the transaction.
  */
-/** `id since home epoch database flags buckets`. Answered when the branch holds the buckets. */
+/**
+ * `id since home epoch database flags now buckets`. Answered with the master's clock when the branch holds the buckets.
+ * The calls see `now` as the time, in Unix ms. It is 0 if no call follows.
+ */
 export const CONTROL_HOLD = 'h'
-/** `database ticket`. The calls read without holding anything, and fail for a key that has changed since the ticket. */
+/**
+ * `database ticket now`. The calls read without holding anything, and fail for a key that has changed since the ticket.
+ */
 export const CONTROL_PEEK = 'k'
 /** `flags`. Answered with a `Vote`, when every copy has what was read and prepared. */
 export const CONTROL_VOTE = 'v'
@@ -29,13 +34,20 @@ export const CONTROL_REFUSE = 'y'
 /** `type`, then keys: sends NOTE_WAKE when one of them may have data. Without keys it ends that. */
 export const CONTROL_SLEEP = 'w'
 
-/** The flags of HOLD. All but the last describe the calls that follow it. */
+/** The flags of HOLD. These describe the calls that follow it. */
 export const IN_RESP3 = 1
 export const OF_SCRIPT = 2
 export const NEEDS_ROOM = 4
 export const MAY_WRITE = 8
+/** Without room the call gets an error as its reply, and the transaction goes on. */
+export const MAY_LACK_ROOM = 16
+/** Overrides NEEDS_ROOM. */
+export const IGNORES_ROOM = 32
 /** The branch also holds the keys that the session watches there, and fails if one has changed. */
-export const WITH_WATCHED = 16
+export const WITH_WATCHED = 64
+/** The branch fails if `now` is further than CLOCK_TOLERANCE_MS from the master's clock when it gets the buckets. */
+export const CHECKS_CLOCK = 128
+export const CLOCK_TOLERANCE_MS = 250
 
 /** The flags of VOTE. HOLDS_ALL: every branch had all its buckets before this vote was asked for. */
 export const HOLDS_ALL = 1
@@ -49,8 +61,9 @@ export const WILL_DECIDE = 2
  *   paused         a node takes no writes for a moment. `client-pause`: because of CLIENT PAUSE
  *   changed        a peek met a newer value. `held`: it met something that a peek cannot read
  *   dirty          a watched key has changed
+ *   late           its time is too far from a master's clock, or a key of a new bucket has expired since
  */
-export const SETBACKS = ['conflict', 'away', 'paused', 'client-pause', 'changed', 'held', 'dirty'] as const
+export const SETBACKS = ['conflict', 'away', 'paused', 'client-pause', 'changed', 'held', 'dirty', 'late'] as const
 export type Setback = (typeof SETBACKS)[number]
 
 export function isSetback(text: string): text is Setback {

@@ -143,5 +143,6 @@ test.each([2, 3])('a search in a transaction or script sees its changes, in RESP
     expect([before, await trial.send(count)]).toEqual([['10'], ['7']])
     expect(await send(['EVAL', script, 0])).toEqual(['9'])
     await expect(send('MULTI', 'FT.INFO none', 'EXEC')).rejects.toThrow('Unknown index name')
+    expect(await send('MULTI', 'FLUSHDB', 'EXEC', 'FT._LIST')).toEqual([])
   })
 })

@@ -12,6 +12,7 @@ import {batches} from './scenarios/batches.scenario.ts'
 import {busy} from './scenarios/busy.scenario.ts'
 import {commitBugs} from './scenarios/commit-bugs.scenario.ts'
 import {crossing} from './scenarios/crossing.scenario.ts'
+import {oneServer} from './scenarios/one-server.scenario.ts'
 import {cutOff} from './scenarios/cut-off.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
@@ -68,6 +69,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'batches of outside senders': outside,
   'the spread database': spread,
   'transactions over several buckets': crossing,
+  'several buckets as one server': oneServer,
   lanes,
   search,
   fences,

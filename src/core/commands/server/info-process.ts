@@ -19,18 +19,19 @@ export function clients(c: Context, facts: HostFacts): readonly Field[] {
     if (watched.size > 0) watching++
     watchedKeys += watched.size
   }
+  const {commits} = c.engine
   return [
     ['connected_clients', connected],
     ['cluster_connections', cluster?.links.all.filter(({isConnected}) => isConnected).length ?? 0],
     ['maxclients', facts.maxClients],
     ['client_recent_max_output_buffer', largestOutput],
-    ['blocked_clients', parking.waitingCount + blocking.count + c.engine.commits.paused.size],
+    ['blocked_clients', parking.waitingCount + blocking.count + commits.paused.size + commits.blocked.size],
     ['tracking_clients', tracking.clientCount],
     ['pubsub_clients', subscribed],
     ['watching_clients', watching],
     ['clients_in_timeout_table', blocking.timedCount],
     ['total_watched_keys', watchedKeys],
-    ['total_blocking_keys', blocking.keyCount],
+    ['total_blocking_keys', blocking.keyCount + commits.sleepers.keyCount],
     ['total_blocking_keys_on_nokey', blocking.groupKeyCount],
   ]
 }

@@ -27,6 +27,7 @@ export class Commits implements BranchOwner, CommitsPort {
   readonly sleepers: Sleepers
   readonly counts = {transactions: 0, retries: 0, waits: 0}
   readonly paused = new Set<Session>()
+  readonly blocked = new Set<Session>()
   /** The branches that have a driver and their transaction's home, by the transaction's id. */
   readonly #homes = new Map<string, Branch>()
   /** For each process that drives transactions, the number of the last one that this node has called aborted. */

@@ -3,16 +3,23 @@
  * may have data, and then tries again as a transaction.
  *
  * For a list or sorted set only the first sleeper is woken, and the next one when that has had its turn. All readers
- * of a stream are woken, because each may get the new entry.
+ * of a stream are woken, because each may get the new entry. A request that has blocked on the key's bucket alone
+ * (waiting/blocking.ts) would always be quicker, so it lets the earlier sleepers go first.
  */
 import {keyBucket} from '../../../base/crc16.ts'
 import {TYPE_PART, TYPE_STREAM, typeOf} from '../../storage/keyspace/node.ts'
 import type {Watcher} from '../../storage/changes/watches.ts'
 import type {CommandPort} from '../context.ts'
+import type {BlockedRequest} from '../waiting/blocking.ts'
+
+/** A blocked request waits at most this long for the sleepers before it, whose node may be frozen. */
+const GIVE_WAY_MS = 100
 
 export interface Sleeper {
   /** The TYPE_* that it waits for. */
   readonly type: number
+  /** When it began to wait on this node, in Unix ms. */
+  readonly since: number
   wake(): void
 }
 
@@ -22,6 +29,8 @@ class SleptKey implements Watcher {
   readonly sleepers = new Map<Sleeper, bigint>()
   readonly bytes: Buffer
   readonly bucket: number
+  /** Since when a blocked request has given way, in Unix ms. */
+  givesWaySince: number | null = null
   readonly #changed: (key: SleptKey) => void
 
   constructor(name: string, changed: (key: SleptKey) => void) {
@@ -69,6 +78,7 @@ export class Sleepers {
     for (const name of this.#names.get(sleeper) ?? []) {
       const key = this.#keys.get(name)!
       key.sleepers.delete(sleeper)
+      key.givesWaySince = null
       if (key.sleepers.size > 0) this.#noteChange(key)
       else {
         this.#keys.delete(name)
@@ -77,6 +87,28 @@ export class Sleepers {
       }
     }
     this.#names.delete(sleeper)
+    this.#engine.blocking.lookAgain()
+  }
+
+  get keyCount(): number {
+    return this.#keys.size
+  }
+
+  /** True if a sleeper should get the key's data before this request. Plain readers of a stream take nothing. */
+  comesBefore(name: Buffer, {type, group, since}: BlockedRequest): boolean {
+    const key = this.#keys.size === 0 ? undefined : this.#keys.get(name.toString('latin1'))
+    if (key === undefined || (type === TYPE_STREAM && group === undefined)) return false
+    const {now} = this.#engine
+    const topId = this.#topId(this.#nodeOf(key))
+    const isFirst = key.sleepers
+      .entries()
+      .some(([one, seen]) => one.type === type && one.since <= since! && (type !== TYPE_STREAM || seen !== topId))
+    key.givesWaySince = isFirst ? (key.givesWaySince ?? now) : null
+    return isFirst && Math.abs(now - key.givesWaySince!) < GIVE_WAY_MS
+  }
+
+  wakeAll(): void {
+    for (const sleeper of this.#names.keys()) this.#wake(sleeper)
   }
 
   readonly #noteChange = (key: SleptKey): void => {
@@ -101,6 +133,7 @@ export class Sleepers {
     const node = this.#nodeOf(key)
     const type = node === 0 ? TYPE_PART : typeOf(keyspace.memory, node)
     const hasLeft = !roles.isServing(key.bucket)
+    if (node === 0) key.givesWaySince = null
     let hasData = false
     let isTaken = takesTurns && key.sleepers.keys().some((one) => one.type === type && this.#awake.has(one))
     for (const [sleeper, seen] of key.sleepers) {

@@ -37,6 +37,10 @@ export class BlockedRequests implements BlockingPort {
     return roles.isServing(bucket) && !pause.isOn && !parking.mustWait(bucket, command, request)
   }
 
+  isBehind(key: Buffer, blocked: BlockedRequest): boolean {
+    return this.#engine.commits.sleepers.comesBefore(key, blocked)
+  }
+
   isForeign(bucket: number): boolean {
     const role = this.#engine.roles.role[bucket]
     return role === ROLE_FOREIGN || role === ROLE_DOWN

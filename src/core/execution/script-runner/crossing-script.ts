@@ -87,12 +87,12 @@ class RoomRule {
     this.#isFree = allowsOom
   }
 
-  /** Counts the command as one of the script's, and says whether it needs free memory. */
-  admit(c: Context, call: ScriptCall): ScriptRequest {
-    const needsRoom = !this.#isFree
-    this.#isFree ||= (call.command.bits & IS_WRITE) !== 0
+  /** Has the command run as one of the script's, and returns its reply. */
+  *run(c: Context, call: ScriptCall): Generator<ScriptRequest, Buffer, Buffer | void> {
     countCall(c, call, 'lua')
-    return {...call, needsRoom}
+    const reply = (yield {...call, needsRoom: !this.#isFree})!
+    this.#isFree ||= (call.command.bits & IS_WRITE) !== 0 && reply.toString('latin1', 0, 4) !== '-OOM'
+    return reply
   }
 }
 
@@ -106,6 +106,7 @@ export function countCall(c: Context, {command, request}: QueuedCommand, from?: 
   if (engine.monitors.size === 0 || (command.bits & (IS_SKIP_MONITOR | IS_ADMIN)) !== 0) return
   const outer = c.request
   c.request = request
+  c.now = engine.now
   engine.feedMonitors(c, from)
   c.request = outer
 }
@@ -120,7 +121,7 @@ function* replay(c: Context, program: Program, keyCount: number, tries: ScriptTr
     if (outcome === 'strayed') throw refusalOf(out.buf.subarray(0, out.pos))
     if (outcome === 'ended' && memo.isUsedUp) return Buffer.from(out.buf.subarray(0, out.pos))
     if (outcome !== 'stopped' || memo.wanted === null) break
-    memo.add((yield room.admit(c, memo.wanted))!)
+    memo.add(yield* room.run(c, memo.wanted))
   }
   tries.usesThread = true
   throw new TryAgain(true)
@@ -220,7 +221,7 @@ class ThreadScript implements RunningScript {
     } finally {
       calls.suspend()
     }
-    reply ??= (yield room.admit(this.#c, this.#memo.wanted!))!
+    reply ??= yield* room.run(this.#c, this.#memo.wanted!)
     thread.send(calls.hasStrayed ? talk.REPLY_STRAYED : talk.REPLY, [reply])
   }
 

@@ -23,6 +23,7 @@ interface Follower {
   readonly tagUsage: TagUsage
   readonly effects: Effects
   readonly blocking: Blocking
+  readonly commits: {readonly sleepers: {wakeAll(): void}}
   readonly host: Host
   readonly roles: Roles
   readonly following: Following
@@ -72,8 +73,9 @@ export function followCatalog(engine: Follower, catalog: Catalog): void {
  * Hands back the blocked requests and breaks the WATCHes of swapped databases, which now have other keys and perhaps
  * other masters.
  */
-function tellOfSwap({databases, effects, blocking, host}: Follower, indexes: readonly number[]): void {
+function tellOfSwap({databases, effects, blocking, commits, host}: Follower, indexes: readonly number[]): void {
   for (const session of blocking.sessions) if (indexes.includes(session.database)) blocking.handBack(session)
+  commits.sleepers.wakeAll()
   const tags = indexes.map((index) => databases.of(index).tag)
   effects.watches.touchAll((key) => tags.includes(ownerOf(databases.spread, key)))
   for (const session of host.sessions()) {

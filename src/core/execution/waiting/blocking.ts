@@ -52,6 +52,8 @@ export interface BlockedRequest {
   readonly group: string | undefined
   /** The time at which the request is retried even if no key has changed, in Unix ms. */
   retryAt?: number
+  /** When the request blocked on this node, in Unix ms. */
+  since?: number
 }
 
 /** The engine's services for blocked requests. */
@@ -60,6 +62,8 @@ export interface BlockingPort {
   typeOf(bucket: number, key: Buffer): number
   /** True if the request may be retried now. */
   mayServe(blocked: BlockedRequest): boolean
+  /** True if a request that has waited longer, on several buckets, is about to take from this key. */
+  isBehind(key: Buffer, blocked: BlockedRequest): boolean
   /** True if the bucket has another master, or none. */
   isForeign(bucket: number): boolean
   /** True if this node is the bucket's master, also during a handoff. */
@@ -172,6 +176,7 @@ export class Blocking {
   /** Blocks the request on these keys. Its command must write no reply, and set the verdict WAITING. */
   wait(blocked: BlockedRequest, keys: readonly Buffer[], now: number): void {
     this.#followClock(now)
+    blocked.since = now
     this.#blocked.set(blocked.session, blocked)
     this.#nextUntil = Math.min(this.#nextUntil, blocked.until)
     for (const bytes of keys) {
@@ -226,6 +231,7 @@ export class Blocking {
         this.#hasOrphans = true
         return false
       }
+      if (type === blocked.type && port.isBehind(key.bytes, blocked)) return false
       this.isRetrying = true
       this.#waitsStill = false
       const reply = port.retry(blocked)

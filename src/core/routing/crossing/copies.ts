@@ -6,7 +6,7 @@ import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {isErrorReply} from '../../../resp/reply-elements.ts'
 import {ERR_NO_SUCH_KEY, ERR_TOO_LONG} from '../../execution/context.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
-import {NEEDS_ROOM} from '../branch-protocol.ts'
+import {IGNORES_ROOM, MAY_LACK_ROOM, NEEDS_ROOM} from '../branch-protocol.ts'
 import {
   OK_REPLY,
   ONE,
@@ -67,13 +67,16 @@ export function* rename(p: Planner, {command, request}: QueuedCommand): Plan {
   const isNx = command.fullName === 'renamenx'
   if (target.length > KEY_BYTES_MAX) return errorReply(ERR_TOO_LONG)
   const looks = [...readValue(source), onKey('EXISTS', target)].map((call) => ({...call, isQuiet: true}))
-  const [payload, time, isTaken] = (yield {calls: looks}) as [Buffer, Buffer, Buffer]
+  const trial = {...onKey('SET', p.temporary(bucketOfKey(source)), ''), isQuiet: true}
+  const replies = yield {calls: [...looks, trial], flags: NEEDS_ROOM | MAY_LACK_ROOM}
+  const [payload, time, isTaken, room] = replies as [Buffer, Buffer, Buffer, Buffer]
   if (isNull(payload)) return errorReply(ERR_NO_SUCH_KEY)
   if (isNx && isTaken.equals(ONE)) return ZERO
   const copy = p.temporary(bucketOfKey(target))
   const away = onKey('RENAME', source, p.temporary(bucketOfKey(source)))
   const calls = [away, ...writeValue(copy, payload, time), onKey('RENAME', copy, target)]
-  const results = yield {calls, flags: NEEDS_ROOM}
+  // Redis renames when it is full. A full master refuses only a value whose own master has room for it.
+  const results = yield {calls, flags: isErrorReply(room) ? IGNORES_ROOM : NEEDS_ROOM}
   requireWritten(results.slice(0, -1))
   // By the clock of the target's master the value has expired.
   if (isErrorReply(results.at(-1)!)) yield {calls: [onKey('DEL', target)]}

@@ -18,9 +18,9 @@ import {IS_READ_ONLY, RUNS_SCRIPT} from '../../execution/command/command.ts'
 import {Context} from '../../execution/context.ts'
 import {homeOfCommands} from '../../execution/database/crossing.ts'
 import {countCall} from '../../execution/script-runner/crossing-script.ts'
-import {NO_BUCKET} from '../../execution/session/session.ts'
+import {NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
 import {unblockedReply} from '../../execution/waiting/blocking.ts'
-import {CONTROL_REFUSE, isSetback} from '../branch-protocol.ts'
+import {CONTROL_REFUSE, isSetback, type Setback} from '../branch-protocol.ts'
 import {stateOf, type MasterStream} from '../outgoing/master-stream.ts'
 import {noMasterError, type Addressee} from '../sender/batch-sender.ts'
 import {controlRequest} from '../stream-protocol.ts'
@@ -36,11 +36,15 @@ import type {PassedAttempts} from '../sender/passed-attempts.ts'
 
 /** A read holds its buckets after this many peeks have met newer values. */
 const PEEKS_MAX = 2
+/** After these setbacks the next try follows without a pause. */
+const AT_ONCE: readonly Setback[] = ['conflict', 'changed', 'held', 'late']
 const RETRY_MS_MIN = 2
 const RETRY_MS_MAX = 50
 /** Another sender's request waits only this long for a master, because that sender may reach one elsewhere. */
 const PASSED_PATIENCE_MS = 500
 const LOOK_AGAIN_MS = 1000
+/** The calls for more buckets take so long to build and send that their time might be late. */
+const TIMELY_BUCKETS_MAX = 2000
 const COPIED_BYTES_MAX = 256 * 1024
 
 export interface CrossingDispatch extends DeciderDispatch {
@@ -52,6 +56,8 @@ export interface CrossingDispatch extends DeciderDispatch {
 export interface CrossingClient extends Pick<Addressee, 'relayPieces' | 'relay' | 'answered' | 'executed'> {
   blocked(): void
   paused(): void
+  /** Takes back a blocking request whose database is no longer spread. */
+  blockAgain(queued: QueuedCommand, waitedMs: number): void
 }
 
 export class Crossing implements StreamListener {
@@ -115,6 +121,8 @@ export class Crossing implements StreamListener {
       since: engine.now,
       beganAt: loop.now() - (this.passed?.header.waitedMs ?? 0),
       buckets: null,
+      holdsFirst: false,
+      afterCommit: [],
       largeSteps: new WeakMap(),
       stuck: null,
       peekCount: 0,
@@ -150,6 +158,7 @@ export class Crossing implements StreamListener {
     if (mayPeek(task)) return this.#beginTry(task)
     this.#turn = new Turn(() => this.#beginTry(task))
     task.buckets ??= new Set(commands.flatMap(declaredBuckets))
+    task.holdsFirst ||= task.buckets.size > TIMELY_BUCKETS_MAX
     if (turns.take(this.#turn, task.buckets)) engine.commits.counts.waits++
   }
 
@@ -164,7 +173,7 @@ export class Crossing implements StreamListener {
     const streams = this.#streams
     const {session} = streams
     const {isTransaction, database, isExcepted} = task.request
-    if (!engine.databases.of(database).isSpread || !dispatch.sendsBatches) return this.#giveUp(ERR_SWAPPED)
+    if (!engine.databases.of(database).isSpread || !dispatch.sendsBatches) return this.#swapped(task)
     if (engine.pause.isRefusing) return this.#giveUp(ERR_NO_MASTER)
     if (task.request.refusal) return this.#refuse(task, task.request.refusal)
     const denied = denialOf(this.#context, task.request)
@@ -175,6 +184,7 @@ export class Crossing implements StreamListener {
     this.#try = new Try(dispatch, streams, planOfTask(this.#context, engine, task, mayPeek(task)), {
       home: {id: dispatch.newTransactionId(), bucket: task.home, epoch: engine.cluster?.map.epoch[task.home] ?? 0},
       since: task.since,
+      now: task.holdsFirst ? 0 : engine.now,
       database,
       state: keepsState ? (streams.state ||= stateOf(session)) : stateOf(session, isExcepted),
       keepsState,
@@ -214,6 +224,7 @@ export class Crossing implements StreamListener {
   #succeed(task: Task, reply: Buffer): void {
     const {commands, isTransaction} = task.request
     if (task.sleep !== null && isNull(reply)) return this.#sleep(task, task.sleep)
+    for (const work of task.afterCommit) work()
     for (const queued of commands) countCall(this.#context, queued)
     if (!isTransaction && isErrorReply(reply)) commands[0]!.command.failedCalls++
     this.#answerWith(reply)
@@ -221,6 +232,10 @@ export class Crossing implements StreamListener {
 
   #setBack(task: Task, reason: string, bucket: number): void {
     const {engine, loop} = this.#dispatch
+    if (reason === 'late') {
+      task.holdsFirst = true
+      task.buckets = task.buckets!.union(this.#try!.buckets)
+    }
     this.#dropTry()
     if (!isSetback(reason)) return this.#refuse(task, reason)
     if (reason === 'dirty') return this.#answer(Buffer.from(unblockedReply(this.#streams.session.proto, false)))
@@ -233,7 +248,7 @@ export class Crossing implements StreamListener {
     const waitedMs = loop.now() - (task.stuck?.since ?? task.beganAt)
     const again = (): void =>
       void (this.#task === task && (task.recalled ? this.#sleep(task, task.sleep!) : this.#tryNow(task)))
-    if (reason === 'conflict' || reason === 'changed' || reason === 'held') this.#dispatch.soon({send: again})
+    if (AT_ONCE.includes(reason)) this.#dispatch.soon({send: again})
     else loop.after(Math.min(RETRY_MS_MAX, RETRY_MS_MIN + waitedMs / 4), again)
     if (isNewPause) this.#client.paused()
   }
@@ -267,6 +282,7 @@ export class Crossing implements StreamListener {
     task.state = 'asleep'
     if (task.hasSlept) return
     task.hasSlept = true
+    this.#dispatch.engine.commits.blocked.add(this.#streams.session)
     this.#lookLater(task, timeoutMs, looksAgain)
     this.#client.blocked()
   }
@@ -325,6 +341,13 @@ export class Crossing implements StreamListener {
     this.#answer(errorReply(text))
   }
 
+  /** A client that blocks goes on waiting, for the keys that its database has now. */
+  #swapped(task: Task): void {
+    if (task.sleep === null || this.passed !== null || this.#requests.length > 0) return this.#giveUp(ERR_SWAPPED)
+    if (task.recalled !== null) return this.#end(task.recalled)
+    this.#end(() => this.#client.blockAgain(task.request.commands[0]!, this.#dispatch.loop.now() - task.beganAt))
+  }
+
   #giveUp(error: string): void {
     if (this.passed !== null) return this.#handBack('back')
     this.#dispatch.engine.stats.countError(error)
@@ -356,9 +379,7 @@ export class Crossing implements StreamListener {
 
   #end(then?: () => void): void {
     this.#streams.stopSleeping()
-    this.#dropTry()
-    this.#task = null
-    this.isPaused = false
+    this.#dropTask()
     then?.()
     if (this.#requests.length > 0) this.#beginNext()
     else this.#client.answered()
@@ -369,9 +390,14 @@ export class Crossing implements StreamListener {
     this.#try?.close()
     this.#decider.close()
     this.#requests.length = 0
-    this.isPaused = false
+    this.#dropTask()
+  }
+
+  #dropTask(): void {
     this.#dropTry()
     this.#task = null
+    this.isPaused = false
+    this.#dispatch.engine.commits.blocked.delete(this.#streams.session)
   }
 }
 

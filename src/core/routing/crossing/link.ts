@@ -3,7 +3,7 @@ import {isErrorReply, repliesIn} from '../../../resp/reply-elements.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {CONTROL_ABORT, CONTROL_VOTE, parseVote, type Vote} from '../branch-protocol.ts'
 import {NOTE_FAILED, NOTE_HELD_MESSAGES, NOTE_WAITS, controlRequest, writeRequest} from '../stream-protocol.ts'
-import {OK_REPLY, type Call} from './plan.ts'
+import {OK_REPLY, integerOf, type Call} from './plan.ts'
 import type {Carrier} from '../../../tunnel/stream.ts'
 import type {Tunnel} from '../../../tunnel/tunnel.ts'
 import type {MasterStream, Passenger} from '../outgoing/master-stream.ts'
@@ -35,6 +35,8 @@ export class Link implements Passenger {
   /** True while the master waits for a bucket. */
   isWaiting = false
   isLost = false
+  /** The master's clock at its last HOLD, in Unix ms. */
+  clock = 0
   /** The next round: the indexes of its calls, and how many of `buckets` the master has been asked for. */
   readonly calls: number[] = []
   askedCount = 0
@@ -103,6 +105,7 @@ export class Link implements Passenger {
     // A job of the master that has thrown gets an error, in place of a vote.
     else if (isErrorReply(reply)) this.#owner.fail(reply.toString('latin1', 1, reply.length - 2))
     else if (index === OF_VOTE && !(this.#hasFailed && reply.equals(OK_REPLY))) this.vote = parseVote(reply)
+    else if (index === OF_HOLD && !reply.equals(OK_REPLY)) this.clock = integerOf(reply)
     if (!this.owesReplies) this.#owner.progressed()
   }
 

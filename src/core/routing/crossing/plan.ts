@@ -23,7 +23,7 @@ export interface Round {
   readonly isLast?: boolean
   /** Buckets to hold, besides those of the calls. */
   readonly holds?: Iterable<number>
-  /** IN_RESP3, OF_SCRIPT and NEEDS_ROOM, if they are not as for the client's own request. */
+  /** Flags of HOLD, besides those of the client's own request. */
   readonly flags?: number
 }
 
@@ -53,6 +53,8 @@ export interface Planner {
   readonly isAlone: boolean
   /** Kept for later tries: splitting a large command can take longer than a lease, and so fail the try. */
   readonly largeSteps: WeakMap<QueuedCommand, Step | null>
+  /** Work to do if the transaction commits. Null in a script. */
+  readonly afterCommit: (() => void)[] | null
   /** A new name in this bucket, for a key that ends with the transaction. */
   temporary(bucket: number): Buffer
   /** Replaces the blocking request for its later tries. */

@@ -2,9 +2,9 @@
 import {keyBucket} from '../../../base/crc16.ts'
 import {IS_DENY_OOM, MAY_REPLICATE, RUNS_SCRIPT, USES_DATABASE} from '../../execution/command/command.ts'
 import {runAcross, type ScriptTries} from '../../execution/script-runner/crossing-script.ts'
-import {IN_RESP3, NEEDS_ROOM, OF_SCRIPT} from '../branch-protocol.ts'
+import {IN_RESP3, MAY_LACK_ROOM, NEEDS_ROOM, OF_SCRIPT} from '../branch-protocol.ts'
 import {planOf, stepOf} from './command-plans.ts'
-import {arrayOf, keyPlacesOf, within, type Plan, type Planner, type Step} from './plan.ts'
+import {arrayOf, keyPlacesOf, within, type Plan, type Planner, type Round, type Step} from './plan.ts'
 import type {QueuedCommand} from '../../execution/session/session.ts'
 
 export interface RequestPlanner extends Planner {
@@ -70,10 +70,15 @@ function* scriptPlan(outer: RequestPlanner, queued: QueuedCommand): Plan {
         continue
       }
       const flags = OF_SCRIPT | (value.proto === 3 ? IN_RESP3 : 0) | (value.needsRoom ? NEEDS_ROOM : 0)
-      const plan = planOf({...outer, proto: value.proto, isAlone: false}, value)
-      step = script.next(
-        yield* within(plan, (round) => ({calls: round.calls, flags, holds: [...holds, ...(round.holds ?? [])]})),
-      )
+      const plan = planOf({...outer, proto: value.proto, isAlone: false, afterCommit: null}, value)
+      let rounds = 0
+      const adapt = ({calls, isLast, holds: more = [], flags: own = 0}: Round): Round => {
+        // A script may catch the error of a command that has changed nothing.
+        const isOneCall = rounds++ === 0 && isLast && calls.length === 1
+        const added = (isOneCall ? MAY_LACK_ROOM : 0) | (own & ~NEEDS_ROOM)
+        return {calls, flags: flags | added, holds: [...holds, ...more]}
+      }
+      step = script.next(yield* within(plan, adapt))
       holds = []
     }
     return step.value

@@ -3,6 +3,7 @@ import {temporaryKey} from '../../../base/receipt-key.ts'
 import {keyOfBucket} from '../../../protocol/migration.ts'
 import {denial, userOf} from '../../execution/admission/guard.ts'
 import {requestRefusal, spreadBucketOf} from '../../execution/database/spread-buckets.ts'
+import {NEEDS_ROOM} from '../branch-protocol.ts'
 import {commandPlan, queuePlan, type RequestPlanner} from './request-plans.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Context} from '../../execution/context.ts'
@@ -34,8 +35,12 @@ export function uncheckedRequest(databases: Databases, database: number, queued:
 export interface Task extends ScriptTries {
   readonly request: CrossingRequest
   readonly home: number
-  /** The buckets of its declared keys, once they are needed. */
+  /** The buckets of its declared keys, once they are needed, and those that a late try has used. */
   buckets: ReadonlySet<number> | null
+  /** True if a try holds those buckets before it chooses its time. */
+  holdsFirst: boolean
+  /** What the current try does if it commits, besides its changes. */
+  afterCommit: (() => void)[]
   readonly largeSteps: Planner['largeSteps']
   readonly mayWrite: boolean
   readonly sleep: Sleep | null
@@ -65,13 +70,19 @@ export function planOfTask(context: Context, engine: ForwardingEngine, task: Tas
     proto: session.proto,
     isAlone: true,
     largeSteps: task.largeSteps,
+    afterCommit: (task.afterCommit = []),
     temporary: (bucket) => temporaryKey(keyOfBucket(bucket), count++),
     ...(task.sleep && {rephrase: (request) => (task.rephrased = request)}),
   }
-  if (isTransaction) return queuePlan(planner, commands)
   // Tracking records a call's keys under one bucket.
   const masters = mayPeek && session.tracking === null ? engine.cluster?.map.master : undefined
-  return commandPlan(planner, commands[0]!, masters)
+  const plan = isTransaction ? queuePlan(planner, commands) : commandPlan(planner, commands[0]!, masters)
+  return task.holdsFirst ? afterHolding(task, plan) : plan
+}
+
+function* afterHolding({home, buckets, mayWrite}: Task, plan: Plan): Plan {
+  yield {calls: [], holds: [home, ...buckets!], flags: mayWrite ? NEEDS_ROOM : 0}
+  return yield* plan
 }
 
 /** Why the client's user may not run the request, or null. The user may have changed since it was admitted. */

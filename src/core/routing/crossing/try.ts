@@ -10,6 +10,7 @@ import {TryAgain} from '../../execution/script-runner/crossing-script.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
 import {NO_BUCKET} from '../../execution/session/session.ts'
 import {
+  CHECKS_CLOCK,
   CONTROL_HOLD,
   CONTROL_PEEK,
   CONTROL_SLEEP,
@@ -37,6 +38,8 @@ const TICKETS = new WeakMap<Carrier, number>()
 export interface TryOptions {
   readonly home: Home
   readonly since: number
+  /** The time that all calls see, in Unix ms. With 0 the first round has no calls, and its masters' clocks decide. */
+  readonly now: number
   readonly database: number
   /** The session's state for its masters, and whether the transaction leaves that as it is. */
   readonly state: string
@@ -71,6 +74,7 @@ export class Try implements LinkOwner {
   #replyBytes = 0
   #messageBytes = 0
   #roundCount = 0
+  #now: number
   #isPeek = false
   #hasVoted = false
   #isResting = false
@@ -83,10 +87,15 @@ export class Try implements LinkOwner {
     this.#streams = streams
     this.#plan = plan
     this.#o = options
+    this.#now = options.now
   }
 
   get home(): Home {
     return this.#o.home
+  }
+
+  get buckets(): ReadonlyMap<number, unknown> {
+    return this.#linkOf
   }
 
   /** True if the plan has used no bucket but the home. */
@@ -137,6 +146,7 @@ export class Try implements LinkOwner {
     const isFirst = this.#roundCount++ === 0
     const knownCount = this.#linkOf.size
     assert(!this.#hasVoted, 'no round follows the last one')
+    if (!isFirst) this.#now ||= Math.max(...this.links.map(({clock}) => clock))
     this.#calls = calls
     this.#replies = new Array<Buffer>(calls.length)
     this.#replyBytes = 0
@@ -171,11 +181,14 @@ export class Try implements LinkOwner {
   #head(link: Link, callFlags: number, isFirst: boolean): Buffer[] {
     const {home, since, database, mayWrite, watched, sleep} = this.#o
     const {master} = link
-    if (this.#isPeek) return [controlRequest(CONTROL_PEEK, `${database} ${TICKETS.get(master.stream.tunnel) ?? 0}`)]
+    const now = this.#now
+    if (this.#isPeek)
+      return [controlRequest(CONTROL_PEEK, `${database} ${TICKETS.get(master.stream.tunnel) ?? 0} ${now}`)]
     const isWatching = isFirst && watched !== null && this.#streams.watching.has(master)
-    const flags = callFlags | (mayWrite ? MAY_WRITE : 0) | (isWatching ? WITH_WATCHED : 0)
+    const checks = (isWatching ? WITH_WATCHED : 0) | (isFirst && now > 0 ? CHECKS_CLOCK : 0)
+    const flags = callFlags | checks | (mayWrite ? MAY_WRITE : 0)
     const buckets = link.buckets.slice(link.askedCount)
-    const text = `${home.id} ${since} ${home.bucket} ${home.epoch} ${database} ${flags} ${buckets.join()}`
+    const text = `${home.id} ${since} ${home.bucket} ${home.epoch} ${database} ${flags} ${now} ${buckets.join()}`
     const keys = sleep?.keys.filter((key) => buckets.includes(bucketOfKey(key))) ?? []
     if (keys.length === 0) return [controlRequest(CONTROL_HOLD, text)]
     this.#streams.sleeping.add(master)

@@ -1,7 +1,9 @@
 /** Commands about the whole database, inside a transaction or script. They hold every bucket, which is slow. */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
+import {SPREAD_TAG} from '../../../base/spread.ts'
 import {INDEX_READS} from '../../../protocol/spread-rules.ts'
 import {arrayElements, isErrorReply} from '../../../resp/reply-elements.ts'
+import {indexDropper} from '../../commands/search/index-catalog.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {cursorBucket} from '../../execution/database/spread-cursor.ts'
 import {
@@ -87,10 +89,11 @@ function* scan(_: Planner, {request}: QueuedCommand): Plan {
   }
 }
 
-function* flushdb(_: Planner, {request}: QueuedCommand): Plan {
+function* flushdb({context, afterCommit}: Planner, {request}: QueuedCommand): Plan {
   const [, mode, more] = wordsOf(request)
   if (more || (mode && !isWord(mode, 'ASYNC') && !isWord(mode, 'SYNC'))) return errorReply(ERR_SYNTAX)
   const keys = yield* allKeys([])
+  afterCommit?.push(indexDropper(context, ({keys: {owner}}) => owner === SPREAD_TAG))
   for (let i = 0; i < keys.length; i += DELETED_PER_ROUND)
     yield {calls: keys.slice(i, i + DELETED_PER_ROUND).map((key) => ({...onKey('DEL', bulkOf(key)!), isQuiet: true}))}
   return OK_REPLY

@@ -346,14 +346,18 @@ export class Forwarder implements Router, Addressee {
       return this.#connection.complete(() => undefined)
     }
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
-    assert(!this.isWaiting, ONE_ROUTE)
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
-    this.#add(blocked.command, untagged(blocked))
     this.#replies.start()
     this.#replies.expectPop(putBackOf(blocked.command, blocked.request))
     this.#replies.hasBlocked = true
-    this.#send(this.session.database, NO_BUCKET, 'blocking', false, waitedMs)
+    this.blockAgain({command: blocked.command, request: untagged(blocked)}, waitedMs)
     this.#connection.complete(() => undefined)
+  }
+
+  blockAgain({command, request}: QueuedCommand, waitedMs: number): void {
+    assert(!this.isWaiting, ONE_ROUTE)
+    this.#add(command, request)
+    this.#send(this.session.database, NO_BUCKET, 'blocking', false, waitedMs)
   }
 
   /**

@@ -6,7 +6,14 @@ import {writeRefusal} from '../../execution/admission/redirects.ts'
 import {FORMS_KEYS, IS_DENY_OOM, IS_WRITE, type Command} from '../../execution/command/command.ts'
 import {ERR_OUT_OF_MEMORY, type Context} from '../../execution/context.ts'
 import {TO_CLUSTER_PORT, encodeFrame} from '../../execution/pubsub/message.ts'
-import {MAY_WRITE, NEEDS_ROOM, type Setback} from '../branch-protocol.ts'
+import {
+  CHECKS_CLOCK,
+  CLOCK_TOLERANCE_MS,
+  IGNORES_ROOM,
+  MAY_WRITE,
+  NEEDS_ROOM,
+  type Setback,
+} from '../branch-protocol.ts'
 import type {UncommittedMessages} from '../../execution/pubsub/pubsub.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 import type {Session} from '../../execution/session/session.ts'
@@ -19,6 +26,14 @@ const SIZE_SAMPLES = 16
 export interface CallMode {
   readonly database: number
   readonly flags: number
+  /** The transaction's time, in Unix ms. */
+  readonly now: number
+}
+
+/** True if the transaction cannot see these buckets as they were at its time. */
+export function isLate({engine, effects}: Context, {flags, now}: CallMode, buckets: readonly number[]): boolean {
+  if ((flags & CHECKS_CLOCK) !== 0 && Math.abs(engine.now - now) > CLOCK_TOLERANCE_MS) return true
+  return now > 0 && buckets.some((bucket) => effects.expiredUpTo[bucket]! > now)
 }
 
 /** Why a call cannot run in this branch, as a setback or an error. Null if it can. */
@@ -27,7 +42,7 @@ export function callProblem(c: Context, command: Command, {database, flags}: Cal
   const {eviction} = engine
   const fenced = hasFence(engine) ? fenceError(engine, database, {command, request}) : null
   if (fenced !== null) return fenced
-  const needsRoom = (flags & NEEDS_ROOM) !== 0 && (command.bits & IS_DENY_OOM) !== 0
+  const needsRoom = (flags & (NEEDS_ROOM | IGNORES_ROOM)) === NEEDS_ROOM && (command.bits & IS_DENY_OOM) !== 0
   if (needsRoom && eviction.isOver && !eviction.makeRoom()) return ERR_OUT_OF_MEMORY
   if (command.fullName === 'dump') {
     const {buf, off, len} = request

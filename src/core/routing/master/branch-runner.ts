@@ -11,10 +11,11 @@ import {expireWatched} from '../../execution/admission/watched-keys.ts'
 import {USES_DATABASE, type Command} from '../../execution/command/command.ts'
 import {BranchJob} from '../../execution/commit/branch-job.ts'
 import {ERR_TOO_MANY_CHANGES, type Branch, type Driver} from '../../execution/commit/branch.ts'
-import {Context, DONE, PARKED, WAITING, type CommandPort} from '../../execution/context.ts'
+import {Context, DONE, ERR_OUT_OF_MEMORY, PARKED, WAITING, type CommandPort} from '../../execution/context.ts'
 import {spreadBucketOf} from '../../execution/database/spread-buckets.ts'
 import {NO_BUCKET, REPLY_ON, type Session} from '../../execution/session/session.ts'
 import {
+  CLOCK_TOLERANCE_MS,
   CONTROL_ABORT,
   CONTROL_ASK_HOME,
   CONTROL_COMMIT,
@@ -26,6 +27,7 @@ import {
   CONTROL_VOTE,
   HOLDS_ALL,
   IN_RESP3,
+  MAY_LACK_ROOM,
   MAY_WRITE,
   NEEDS_ROOM,
   OF_SCRIPT,
@@ -44,7 +46,7 @@ import {
   insertNote,
   writeNote,
 } from '../stream-protocol.ts'
-import {asCall, callProblem, jobSteps, peekProblem, takeRelayed, type CallMode} from './branch-calls.ts'
+import {asCall, callProblem, isLate, jobSteps, peekProblem, takeRelayed, type CallMode} from './branch-calls.ts'
 import {answerQuestion, decide} from './decision.ts'
 import type {Home} from '../../../record/intent.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -69,7 +71,7 @@ export class BranchRunner implements Driver {
   #branch: Branch | null = null
   /** The ticket of a peek. NaN in a branch. */
   #peekTicket = Number.NaN
-  #mode: CallMode = {database: 0, flags: 0}
+  #mode: CallMode = {database: 0, flags: 0, now: 0}
   #hasFailed = false
   #sleeper: Sleeper | null = null
 
@@ -89,8 +91,7 @@ export class BranchRunner implements Driver {
     c.request = request
     c.out = out
     c.verdict = DONE
-    // A branch sees the clock as it was at its first call.
-    if (!this.#branch?.hasChangesInPlace) c.now = engine.now
+    c.now = request.len[0] === 0 ? engine.now : this.#mode.now
     engine.waits.isInRequest = true
     const fault = engine.faults.guard('a transaction', this.#runWithin)
     engine.waits.isInRequest = false
@@ -122,10 +123,10 @@ export class BranchRunner implements Driver {
     else if (!answerQuestion(c, this.#commits, kind, words)) this.#engine.host.close(this.session)
   }
 
-  #hold(c: Context, [id, since, home, epoch, database, flags, list]: readonly string[]): void {
+  #hold(c: Context, [id, since, home, epoch, database, flags, now, list]: readonly string[]): void {
     const {engine, session, out} = c
     const buckets = numbersOf(list)
-    this.#mode = {database: Number(database), flags: Number(flags)}
+    this.#mode = {database: Number(database), flags: Number(flags), now: Number(now)}
     if (!this.isOpen) this.#open({id: id!, bucket: Number(home), epoch: Number(epoch)}, Number(since), buckets, out)
     const branch = this.#running(out)
     if (branch === null) return
@@ -138,9 +139,10 @@ export class BranchRunner implements Driver {
       c.verdict = PARKED
       return writeNote(out, NOTE_WAITS)
     }
+    if (isLate(c, this.#mode, buckets)) return this.#fail(out, 'late')
     if (isWatching) expireWatched(c)
     if (isWatching && session.isDirty) this.#fail(out, 'dirty')
-    else out.ok()
+    else out.integer(engine.now)
   }
 
   #open(home: Home, since: number, buckets: readonly number[], out: ReplyWriter): void {
@@ -171,10 +173,11 @@ export class BranchRunner implements Driver {
     if (this.#branch?.state === 'running') this.#branch.abort()
   }
 
-  #peek({engine, out}: Context, [database, ticket]: readonly string[]): void {
+  #peek({engine, out}: Context, [database, ticket, now]: readonly string[]): void {
     this.isOpen = true
     this.#hasFailed = false
-    this.#mode = {database: Number(database), flags: this.session.proto === 3 ? IN_RESP3 : 0}
+    const flags = this.session.proto === 3 ? IN_RESP3 : 0
+    this.#mode = {database: Number(database), flags, now: Math.min(Number(now), engine.now + CLOCK_TOLERANCE_MS)}
     this.#peekTicket = Number(ticket)
     const problem = holdProblem(engine, null, [], this.#mode)
     if (problem === null) out.ok()
@@ -190,6 +193,7 @@ export class BranchRunner implements Driver {
     c.bucket = usesDatabase ? spreadBucketOf(command, request) : NO_BUCKET
     if (usesDatabase && c.bucket === NO_BUCKET && !isPeek) c.bucket = this.#branch!.buckets.values().next().value!
     const problem = (isPeek ? peekProblem(c, command, this.#peekTicket) : null) ?? callProblem(c, command, this.#mode)
+    if (problem === ERR_OUT_OF_MEMORY && (this.#mode.flags & MAY_LACK_ROOM) !== 0) return out.error(problem)
     if (problem !== null) return this.#fail(out, problem)
     const start = out.pos
     out.proto = (this.#mode.flags & IN_RESP3) === 0 ? 2 : 3
@@ -300,7 +304,7 @@ export class BranchRunner implements Driver {
     const {sleepers} = this.#commits
     if (c.argc === 3) return this.#stopSleeping()
     if (this.#hasFailed) return
-    this.#sleeper ??= {type, wake: () => this.#push(NOTE_WAKE, '')}
+    this.#sleeper ??= {type, since: c.now, wake: () => this.#push(NOTE_WAKE, '')}
     sleepers.sleep(
       this.#sleeper,
       Array.from({length: c.argc - 3}, (_, i) => c.latin1(3 + i)),

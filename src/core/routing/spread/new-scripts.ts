@@ -27,7 +27,7 @@ export function withNewScript(
   const {buf, argc, off, len} = request
   const argument = (i: number): Buffer => buf.subarray(off[i], off[i]! + len[i]!)
   if (!fullName.startsWith('evalsha')) {
-    keep(engine, argument(1))
+    keepScript(engine, argument(1))
     return request
   }
   if (len[1] !== SHA_CHARS) return request
@@ -57,7 +57,7 @@ function hasManyMasters({databases, roles}: ForwardingEngine, database: number):
   return databases.of(database).isSpread && !roles.isPassing
 }
 
-function keep({scripting}: ForwardingEngine, source: Buffer): void {
+export function keepScript({scripting}: ForwardingEngine, source: Buffer): void {
   if (source.length > SCRIPT_BYTES_MAX) return
   try {
     scripting.compiled(sha1(source), source.toString('latin1'))

@@ -14,7 +14,7 @@
  * Deleting the last field of a hash is recorded as DELETE, not as MAP_DELETE. A hash that is created again then starts
  * without an expiry, even if the records are applied twice.
  */
-import {SHARED_READ_BYTES} from '../../../constants.ts'
+import {BUCKET_COUNT, SHARED_READ_BYTES} from '../../../constants.ts'
 import {assert} from '../../../base/assert.ts'
 import {keyBucket} from '../../../base/crc16.ts'
 import {Change, NO_EXPIRY, PartsReader, type LongFrame} from '../../../record/codec.ts'
@@ -55,6 +55,8 @@ export class Effects extends BatchFeed {
   expiredKeys = 0
   expiredFields = 0
   evictedKeys = 0
+  /** By bucket: no key or field that this node has deleted as expired was due after this time, in Unix ms. */
+  readonly expiredUpTo = new Float64Array(BUCKET_COUNT)
   readonly #owner: EffectsOwner
   /** The bucket whose changes can still be rolled back, or -1. */
   #tentative = -1
@@ -286,7 +288,13 @@ export class Effects extends BatchFeed {
 
   deleteExpired(bucket: number, node: number): void {
     if (!this.keyspace.tags.isReceipt(node)) this.expiredKeys++
+    this.expiredUpTo[bucket] = Math.max(this.expiredUpTo[bucket]!, expireAt(this.keyspace.memory, node))
     this.#deleteAs(EVENT_EXPIRED, 'expired', bucket, node)
+  }
+
+  countExpiredFields(bucket: number, count: number): void {
+    this.expiredFields += count
+    this.expiredUpTo[bucket] = Math.max(this.expiredUpTo[bucket]!, this.time)
   }
 
   #deleteAs(kind: number, event: string, bucket: number, node: number): void {

@@ -9,7 +9,7 @@ export interface ExpiryEffects {
   readonly events: KeyEvents
   readonly watches: Watches
   readonly own: Change
-  expiredFields: number
+  countExpiredFields(bucket: number, count: number): void
   mayExpire(bucket: number, node: number): boolean
   keyFor(kinds: number, node: number): Buffer | null
   apply(change: Change): number

@@ -42,7 +42,7 @@ export function expireField(
   length: number,
 ): number {
   if (!effects.mayExpire(bucket, node)) return node
-  effects.expiredFields++
+  effects.countExpiredFields(bucket, 1)
   const key = effects.keyFor(EVENT_HASH | EVENT_GENERIC, node)
   effects.watches.isOfNode = true
   const hash = deleteField(effects, hashes, bucket, node, field, from, length)
@@ -54,7 +54,7 @@ export function expireField(
 /** Deletes a hash whose fields have all expired, if this node may do so. */
 export function expireHash(effects: ExpiryEffects, hashes: HashStore, bucket: number, node: number): void {
   if (!effects.mayExpire(bucket, node)) return
-  effects.expiredFields += hashes.count(node)
+  effects.countExpiredFields(bucket, hashes.count(node))
   const key = effects.keyFor(EVENT_HASH | EVENT_GENERIC, node)
   effects.deleteOfNode(bucket, node)
   if (key !== null) tellExpired(effects, key, true)
