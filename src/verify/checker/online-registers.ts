@@ -146,7 +146,9 @@ export class RegisterChecker implements RuleChecker {
     if (cluster.f >= this.#floor) return true
     const {value, last} = cluster
     const write = register.trail.findLast((other) => other.value === value && other.kind !== 'read')
-    const why = write?.hasFailed ? 'whose write had failed' : 'which nobody wrote, or which had been replaced long before'
+    const why = write?.hasFailed
+      ? 'whose write had failed'
+      : 'which nobody wrote, or which had been replaced long before'
     register.trail.report(`saw ${show(value)}${by(last!)}, ${why}`, [write, ...cluster.evidence])
     register.clusters.clear()
     return false

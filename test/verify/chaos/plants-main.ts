@@ -5,6 +5,7 @@
  *
  * Only the simulator hunts the others (test/verify/sim/plants.test.ts). Some of them show only if:
  *
+ *   keep-seat                 a process is back before any other node has found its port closed
  *   early-join                a master dies while the end of a snapshot is in transit
  *   copy-ignores-delete       a key is deleted in the few ms in which the snapshot of its bucket is in transit
  *   lease-before-read         a process is paused between two instructions, for longer than its lease
@@ -29,18 +30,19 @@ import {startChild} from '../../support/child.ts'
 import {REPO_ROOT} from '../../support/kv.ts'
 import type {RunRecord} from '../../../src/verify/chaos/run-record.ts'
 
+/** For bugs that show only if the cluster has healed between two faults. */
+const LIGHT = ['--rate', '800', '--clients', '50']
 /** The faults that bring it out, and flags that differ from `BASE`. */
 const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[]]>> = {
   'ack-before-replica': ['partition,one-way,late,kill'],
-  'ack-majority': ['late,one-way,kill', '--replicas', '2', '--every', '1s', '--rate', '800'],
+  'ack-majority': ['partition', '--replicas', '2', '--nodes', '5', '--every', '10s', ...LIGHT],
   'dirty-read': ['partition,one-way,late,kill'],
   'read-without-lease': ['partition,one-way,isolate-leader,pause'],
   'sleep-unnoticed': ['sleep'],
   'skip-epoch-check': ['pause,partition,one-way,kill'],
   'forget-epoch': ['pause,partition,one-way,kill'],
-  'keep-seat': ['bounce,isolate-leader,one-way', '--every', '1s'],
   'drop-tail': ['kill,bounce,move'],
-  'early-shrink': ['slow,late,pause,kill', '--replicas', '2', '--every', '1s'],
+  'early-shrink': ['partition,one-way', '--nodes', '3', '--every', '8s', ...LIGHT],
   'drop-replica': ['none', '--nodes', '3', '--seconds', '45', '--rate', '600', '--clients', '30'],
   'drop-record': ['kill,move'],
   'serve-after-handoff': ['move,join', '--keys', '200', '--work', 'register,counter'],
@@ -48,7 +50,7 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'give-twice': ['kill', '--work', 'queue', '--seconds', '30'],
   'half-transaction': ['move', '--long', '--work', 'transfer', '--keys', '200', '--seconds', '30'],
   'script-twice': ['move', '--long', '--work', 'counter', '--keys', '200', '--seconds', '30'],
-  'forward-twice': ['kill,pause,one-way', '--standalone', '--work', 'counter', '--keys', '200', '--seconds', '30'],
+  'forward-twice': ['kill,bounce', '--standalone', '--work', 'counter', '--keys', '2000', '--nodes', '3'],
   'serve-gone': ['kill', '--work', 'queue', '--seconds', '30'],
   'pop-unrecorded': ['kill,move', '--work', 'queue'],
   'entry-unrecorded': ['kill,move', '--work', 'stream'],
