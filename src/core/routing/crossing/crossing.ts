@@ -172,7 +172,7 @@ export class Crossing implements StreamListener {
     const {engine} = dispatch
     const streams = this.#streams
     const {session} = streams
-    const {isTransaction, database, isExcepted} = task.request
+    const {commands, isTransaction, database, isExcepted} = task.request
     if (!engine.databases.of(database).isSpread || !dispatch.sendsBatches) return this.#swapped(task)
     if (engine.pause.isRefusing) return this.#giveUp(ERR_NO_MASTER)
     if (task.request.refusal) return this.#refuse(task, task.request.refusal)
@@ -180,7 +180,8 @@ export class Crossing implements StreamListener {
     if (denied !== null) return this.#refuse(task, `NOPERM ${denied}`)
     if (isTransaction && (session.isDirty || this.passed?.header.isWatchLost))
       return this.#setBack(task, 'dirty', NO_BUCKET)
-    const keepsState = !isTransaction && !isExcepted
+    // A command with keys does not change its session.
+    const keepsState = !isExcepted && (!isTransaction || commands.every(({command}) => command.firstKey !== 0))
     this.#try = new Try(dispatch, streams, planOfTask(this.#context, engine, task, mayPeek(task)), {
       home: {id: dispatch.newTransactionId(), bucket: task.home, epoch: engine.cluster?.map.epoch[task.home] ?? 0},
       since: task.since,
