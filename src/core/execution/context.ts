@@ -30,6 +30,7 @@ import type {DatabaseSizes} from './sizes/database-sizes.ts'
 import type {Job} from './waiting/parking.ts'
 import type {LateReply, Pace, Wait} from './waiting/waits.ts'
 import type {Program} from './script/program.ts'
+import type {HeldQuery} from './search/held-query.ts'
 
 export const ERR_SYNTAX = 'ERR syntax error'
 export const ERR_NOT_INTEGER = 'ERR value is not an integer or out of range'
@@ -114,6 +115,8 @@ export class Context {
   isOfBranch = false
   /** If set, a command that runs a script passes it to this function instead. */
   takesProgram: ((program: Program, keyCount: number) => void) | null = null
+  /** If set, a command that reads an index passes its search to this function instead. */
+  takesQuery: ((query: HeldQuery) => void) | null = null
   /** True if a script's command was refused for using a key outside the script's bucket. */
   hasStrayed = false
   /** In a transaction or long script: the unfinished job of the last command. The job writes that command's reply. */

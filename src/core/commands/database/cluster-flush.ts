@@ -8,7 +8,7 @@ import {NO_TAG, tagBucket, tagOf} from '../../../base/database-tag.ts'
 import {isOnlyOfDatabase, ownerOfKeys, type KeyOwners} from '../../../base/keys/key-owner.ts'
 import {SPREAD_TAG, databaseOfTag, isLive, spreadDatabase} from '../../../base/spread.ts'
 import {parkForAll} from '../../execution/admission/admission.ts'
-import {indexDropper} from '../search/index-catalog.ts'
+import {indexDropper} from '../../execution/cluster-wide/index-catalog.ts'
 import {newFlush, reportFlushOfNode} from '../shared/flush-events.ts'
 import type {Context} from '../../execution/context.ts'
 

@@ -14,7 +14,7 @@ import {isFlushId} from '../../../record/flush-mark.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import type {Database} from '../../execution/database/databases.ts'
-import {indexDropper} from '../search/index-catalog.ts'
+import {indexDropper} from '../../execution/cluster-wide/index-catalog.ts'
 
 /** Recording this many bytes of a value costs about as much as deleting a key. */
 const BYTES_PER_KEY = 64

@@ -14,7 +14,13 @@ import {clientText} from '../../cluster/events/wording.ts'
 import {reportDrop, type Dropped} from '../shared/flush-events.ts'
 import {deleteTask} from './delete-task.ts'
 import {indexNamed, mayUseIndex, ownerOfSession, requireIndexAccess, searchHandler} from './index-access.ts'
-import {indexDropper, indexPlan, indexesToAdd, storedNamed, type IndexEdit} from './index-catalog.ts'
+import {
+  indexDropper,
+  indexPlan,
+  indexesToAdd,
+  storedNamed,
+  type IndexEdit,
+} from '../../execution/cluster-wide/index-catalog.ts'
 import {runTask, startSearchJob} from './queries.ts'
 import type {Schema} from '../../../search/schema/schema.ts'
 import type {Catalog} from '../../cluster/map/catalog.ts'

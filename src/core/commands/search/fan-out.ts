@@ -11,10 +11,12 @@ import {isErrorReply} from '../../../resp/reply-elements.ts'
 import {SearchError} from '../../../search/arguments.ts'
 import {readRows, writeRows, writeValue, type Part} from '../../../search/tasks/task.ts'
 import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
+import {searchErrorText} from './index-access.ts'
+import {withTimeout, type Reading} from './read-here.ts'
 import type {Meter, Work} from '../../../json/meter.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
-import type {Reading} from './read-here.ts'
+import type {HeldQuery} from '../../execution/search/held-query.ts'
 import type {Share} from '../../execution/search/shares.ts'
 
 const RETRY_MS = 10
@@ -67,13 +69,39 @@ function* askRound(
   let left: number[] = []
   for (const share of shares) {
     const reply = replies.get(share)
-    const error = reply && isErrorReply(reply) ? reply.toString('latin1', 1, reply.length - 2) : null
-    if (error !== null && !error.startsWith('CLUSTERDOWN')) throw new SearchError(error)
-    const part = reply && error === null ? yield* readPart(reply, meter) : null
+    const part = reply ? yield* readPart(reply, meter) : null
     if (part !== null && part.left !== share.ranges) parts.push(part)
     left = left.concat(parseBuckets(part?.left ?? share.ranges)!)
   }
   return left
+}
+
+/** Like `askMasters`, for a transaction that holds every bucket. */
+export function heldQuery(reading: Omit<Reading, 'job' | 'mayWait'>, words: readonly string[]): HeldQuery {
+  const {engine, upkeep, task, meter} = reading
+  const {shares} = engine.search
+  const requests = shares.byMaster(shares.rangesOf(upkeep), engine.cluster?.map).map(({first, ranges}) => ({
+    bucket: first,
+    words: ['DBSEARCH', upkeep.id, ranges, ...words].map((word) => Buffer.from(word, 'latin1')),
+  }))
+  return {
+    requests,
+    *answer(replies, out) {
+      const parts: Part[] = []
+      try {
+        for (const reply of replies) {
+          const part = yield* readPart(reply, meter)
+          if (part?.left !== '') return false
+          parts.push(part)
+        }
+        yield* withTimeout(reading, task.answer(parts, out))
+      } catch (error) {
+        out.clear()
+        out.error(searchErrorText(error))
+      }
+      return true
+    },
+  }
 }
 
 /** A master's reply to DBSEARCH. */
@@ -83,8 +111,11 @@ export function writePart(out: ReplyWriter, {total, rows}: Part, left: readonly 
   return writeRows(rows, meter, (row) => writeValue(out, row, true))
 }
 
-/** Reads what `writePart` has written. `left` is the ranges of the buckets that were skipped. */
-export function* readPart(reply: Buffer, meter: Meter): Work<Part & {readonly left: string}> {
+/** Reads a reply to DBSEARCH. `left` is the ranges of the skipped buckets. Null if the node is no master of any. */
+function* readPart(reply: Buffer, meter: Meter): Work<(Part & {readonly left: string}) | null> {
+  const error = isErrorReply(reply) ? reply.toString('latin1', 1, reply.length - 2) : null
+  if (error?.startsWith('CLUSTERDOWN')) return null
+  if (error !== null) throw new SearchError(error)
   const rows = yield* readRows(reply, meter)
   const [total, left] = rows[0] as [number, string]
   return {total, left, rows: rows.slice(1)}

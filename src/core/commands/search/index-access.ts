@@ -25,7 +25,7 @@ export const ERR_INDEX_DENIED = 'NOPERM User does not have the required permissi
 const ARGUMENTS_MAX = 100_000
 
 /** Like `wordsOfRequest`, for a client's request. Throws a SearchError. */
-export function searchWords(c: Context): string[] {
+function searchWords(c: Context): string[] {
   let bytes = 0
   for (let i = 0; i < c.argc; i++) bytes += c.request.len[i]!
   if (bytes <= SEARCH_REQUEST_BYTES_MAX && c.argc <= ARGUMENTS_MAX) return wordsOfRequest(c)

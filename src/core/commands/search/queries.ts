@@ -14,7 +14,7 @@ import {startSteps, type JobContext, type ReplyHead, type Steps} from '../../exe
 import {newCursorId} from '../../execution/search/cursors.ts'
 import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
 import {deleteTask} from './delete-task.ts'
-import {askMasters, writePart} from './fan-out.ts'
+import {askMasters, heldQuery, writePart} from './fan-out.ts'
 import {
   ERR_INDEX_DENIED,
   allowsIndex,
@@ -23,7 +23,6 @@ import {
   ownerOfSession,
   searchErrorText,
   searchHandler,
-  searchWords,
   wordsOfRequest,
 } from './index-access.ts'
 import {coverageOf, readHere, withTimeout, type Reading} from './read-here.ts'
@@ -93,7 +92,15 @@ function unknownIndex({fullName}: Command, name: string): string {
 export const queryHandler: Handler = searchHandler((c, [name, ...args]) => {
   const {engine, session, command} = c
   const missing = unknownIndex(command, name!)
-  if (indexNamed(c, name!, missing).keys.onlyBucket < 0 && session.inTransaction) return c.fail(ERR_NEEDS_DATABASE)
+  const named = indexNamed(c, name!, missing)
+  const words = [command.fullName, ...args]
+  if (c.takesQuery !== null) {
+    const meter = new Meter()
+    return c.takesQuery(
+      heldQuery({engine, upkeep: named, meter, task: taskOf(engine, session, named, words, meter)}, words),
+    )
+  }
+  if (named.keys.onlyBucket < 0 && session.inTransaction) return c.fail(ERR_NEEDS_DATABASE)
   const owner = ownerOfSession(engine, session)
   const mayWait = !session.inTransaction
   const find = (): Upkeep => {
@@ -101,16 +108,8 @@ export const queryHandler: Handler = searchHandler((c, [name, ...args]) => {
     if (upkeep && mayUseIndex({engine, session, command}, upkeep.index.schema, 'read')) return upkeep
     throw new SearchError(upkeep ? ERR_INDEX_DENIED : missing)
   }
-  startSearchJob(c, (job) => query({engine, job, mayWait}, session, find, [command.fullName, ...args]))
+  startSearchJob(c, (job) => query({engine, job, mayWait}, session, find, words))
 })
-
-/** Checks and parses the request, for a caller that asks the masters itself. Throws a SearchError. */
-export function queryOf(c: Context): Pick<Reading, 'upkeep' | 'task' | 'meter'> {
-  const [name, ...args] = searchWords(c)
-  const upkeep = indexNamed(c, name!, unknownIndex(c.command, name!))
-  const meter = new Meter()
-  return {upkeep, meter, task: taskOf(c.engine, c.session, upkeep, [c.command.fullName, ...args], meter)}
-}
 
 function* query(
   {engine, job, mayWait}: Pick<Reading, 'engine' | 'job' | 'mayWait'>,

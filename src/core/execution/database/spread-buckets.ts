@@ -14,7 +14,7 @@ import {reachOf} from '../command/database-indexes.ts'
 import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand, type Session} from '../session/session.ts'
 import {cursorBucket} from './spread-cursor.ts'
 import {triplesProblem} from './json-syntax.ts'
-import {formsOtherKeys} from './sort-patterns.ts'
+import {formsOtherKeys} from '../../../protocol/sort-patterns.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Databases} from './databases.ts'
 

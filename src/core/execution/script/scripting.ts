@@ -6,6 +6,9 @@ import {Catalog} from '../../cluster/map/catalog.ts'
 import {scriptProgram} from './program.ts'
 import {Libraries} from './libraries.ts'
 import {ScriptCache} from './script-cache.ts'
+import {sha1} from '../../../base/sha1.ts'
+import {SCRIPT_BYTES_MAX} from '../../../constants.ts'
+import {Refusal} from './shebang.ts'
 import type {Session} from '../session/session.ts'
 import type {StoredScript} from '../../../record/catalog.ts'
 import type {Script} from './script-cache.ts'
@@ -70,6 +73,16 @@ export class Scripting<Caller> {
     return shared === undefined || (this.#engine.cluster?.now ?? 0) - script.compiledAt < NEW_SCRIPT_MS
       ? script.source
       : undefined
+  }
+
+  /** Caches a script that another node is about to get. That node reports the error if it does not compile. */
+  keep(source: Buffer): void {
+    if (source.length > SCRIPT_BYTES_MAX) return
+    try {
+      this.compiled(sha1(source), source.toString('latin1'))
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error
+    }
   }
 
   /** Returns the cached script, or compiles it. May throw a Refusal. */

@@ -7,7 +7,6 @@ import {triplesProblem} from '../../execution/database/json-syntax.ts'
 import {isSplit, spreadBucketOf} from '../../execution/database/spread-buckets.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
 import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
-import {keepScript} from '../spread/new-scripts.ts'
 import {splitRequest} from '../spread/split.ts'
 import {onCopies, rename, runOnCopies} from './copies.ts'
 import {
@@ -65,7 +64,7 @@ function newStep(p: Planner, queued: QueuedCommand, masters?: ArrayLike<number>)
   // A later try would have lost its watches.
   if (fullName === 'unwatch') return {calls: [], merge: () => OK_REPLY}
   // The transaction's scripts run on this node.
-  if (fullName === 'script|load') keepScript(p.engine, wordsOf(request)[2]!)
+  if (fullName === 'script|load') p.engine.scripting.keep(wordsOf(request)[2]!)
   const bucket = (bits & USES_DATABASE) === 0 ? NO_BUCKET : spreadBucketOf(command, request)
   if (bucket !== MANY_BUCKETS) return {calls: [{bucket: bucket < 0 ? p.home : bucket, request}], merge: ([one]) => one!}
   if ((bits & IS_DENY_OOM) !== 0 && hasLongKey(queued)) return {calls: [], merge: () => errorReply(ERR_TOO_LONG)}

@@ -5,7 +5,7 @@
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {arrayElements, isErrorReply} from '../../../resp/reply-elements.ts'
 import {requestOfList} from '../../../resp/request.ts'
-import {patternParts, patternPlaces} from '../../execution/database/sort-patterns.ts'
+import {keyOfPattern, patternParts, patternPlaces} from '../../../protocol/sort-patterns.ts'
 import {nameRefusal} from '../../execution/database/spread-buckets.ts'
 import {requireWritten, runOnCopies} from './copies.ts'
 import {bucketOfKey, bulkOf, keyPlacesOf, onKey, wordsOf, type Call, type Plan, type Planner} from './plan.ts'
@@ -29,13 +29,10 @@ export function* sort(p: Planner, queued: QueuedCommand): Plan {
 
 /** Returns the name of a hash in this bucket, which has the pattern's value for each element that has one. */
 function* fetch(p: Planner, pattern: Buffer, elements: readonly Buffer[], bucket: number): Plan {
-  const {star, keyEnd, field} = patternParts(pattern)
+  const {star, field} = patternParts(pattern)
   const wanted = (star < 0 ? [] : elements)
     .filter((element) => element.length <= KEY_BYTES_MAX)
-    .map((element) => ({
-      element,
-      key: Buffer.concat([pattern.subarray(0, star), element, pattern.subarray(star + 1, keyEnd)]),
-    }))
+    .map((element) => ({element, key: keyOfPattern(pattern, element)!}))
     .filter(({key}) => nameRefusal(p.engine.databases.spread, key) === null)
   const replies = yield {calls: wanted.map(({key}) => (field === null ? onKey('GET', key) : onKey('HGET', key, field)))}
   const pairs = wanted.flatMap(({element}, i) => {

@@ -3,7 +3,7 @@ import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import {INDEX_READS} from '../../../protocol/spread-rules.ts'
 import {arrayElements, isErrorReply} from '../../../resp/reply-elements.ts'
-import {indexDropper} from '../../commands/search/index-catalog.ts'
+import {indexDropper} from '../../execution/cluster-wide/index-catalog.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {cursorBucket} from '../../execution/database/spread-cursor.ts'
 import {

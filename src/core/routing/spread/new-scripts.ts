@@ -4,13 +4,10 @@
  * forwards, and turns EVALSHA back into EVAL while a script is new.
  */
 import {latin1} from '../../../base/latin1.ts'
-import {sha1} from '../../../base/sha1.ts'
-import {SCRIPT_BYTES_MAX} from '../../../constants.ts'
 import {requestOfList, type Request} from '../../../resp/request.ts'
 import {isSurelyPermitted} from '../../execution/admission/guard.ts'
 import {RUNS_SCRIPT, type Command} from '../../execution/command/command.ts'
 import {SHA_CHARS} from '../../execution/script/script-cache.ts'
-import {Refusal} from '../../execution/script/shebang.ts'
 import type {QueuedCommand, Session} from '../../execution/session/session.ts'
 import type {ForwardingEngine} from '../host.ts'
 
@@ -27,7 +24,7 @@ export function withNewScript(
   const {buf, argc, off, len} = request
   const argument = (i: number): Buffer => buf.subarray(off[i], off[i]! + len[i]!)
   if (!fullName.startsWith('evalsha')) {
-    keepScript(engine, argument(1))
+    engine.scripting.keep(argument(1))
     return request
   }
   if (len[1] !== SHA_CHARS) return request
@@ -55,14 +52,4 @@ export function withNewScripts(
 /** True if the database is spread, and its requests are not passed to the old server of a migration. */
 function hasManyMasters({databases, roles}: ForwardingEngine, database: number): boolean {
   return databases.of(database).isSpread && !roles.isPassing
-}
-
-export function keepScript({scripting}: ForwardingEngine, source: Buffer): void {
-  if (source.length > SCRIPT_BYTES_MAX) return
-  try {
-    scripting.compiled(sha1(source), source.toString('latin1'))
-  } catch (error) {
-    // Ignore a script that does not compile: the master reports that error.
-    if (!(error instanceof Refusal)) throw error
-  }
 }

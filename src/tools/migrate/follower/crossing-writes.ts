@@ -1,11 +1,11 @@
 /**
  * Describes a write of the old server whose keys are in several buckets of the spread database, as commands on one
- * bucket each. No client reads a followed bucket, so they need not be atomic. The write has succeeded on the old server,
- * so its conditions are not checked again.
+ * bucket each. No client reads a followed bucket, so they need not be atomic. The write has succeeded on the old
+ * server, so its conditions are not checked again.
  */
 import {keyBucket} from '../../../base/crc16.ts'
 import {keyPlaces, keysAt} from '../../../client/commands/key-positions.ts'
-import {patternParts, patternPlaces} from '../../../core/execution/database/sort-patterns.ts'
+import {keyOfPattern, patternPlaces} from '../../../protocol/sort-patterns.ts'
 import {keyOfBucket} from '../../../protocol/migration.ts'
 import {requestOfList} from '../../../resp/request.ts'
 import {NeedsSnapshot} from './needs-snapshot.ts'
@@ -109,8 +109,8 @@ function required(value: Reply | undefined): Buffer {
 }
 
 /**
- * Runs the command itself in its target's bucket, on copies of the keys that it reads elsewhere. A copy's name is that of
- * its key behind a prefix, so the same prefix makes a pattern of SORT name copies.
+ * Runs the command itself in its target's bucket, on copies of the keys that it reads elsewhere. A copy's name is that
+ * of its key behind a prefix, so the same prefix makes a pattern of SORT name copies.
  */
 function onCopies(
   args: readonly Buffer[],
@@ -124,7 +124,8 @@ function onCopies(
   const places = sourcePlaces.filter((i) => bucketOf(args[i]!) !== bucketOf(target))
   const write: Carry['write'] = async (read) => {
     const [elements] = patterns.length === 0 ? [[]] : await read([['SORT_RO', args[1]!, 'BY', 'nosort']])
-    const keys = [...places.map((i) => args[i]!), ...patterns.flatMap((i) => keysOf(args[i]!, elements as Buffer[]))]
+    const formed = patterns.flatMap((i) => (elements as Buffer[]).flatMap((one) => keyOfPattern(args[i]!, one) ?? []))
+    const keys = [...places.map((i) => args[i]!), ...formed]
     const distinct = [...new Map(keys.map((key) => [key.toString('latin1'), key])).values()]
     const payloads = await read(distinct.map((key) => ['DUMP', key]))
     const copies = distinct.flatMap((key, i) => (payloads[i] ? [[copyOf(key), required(payloads[i])] as const] : []))
@@ -136,11 +137,4 @@ function onCopies(
     ]
   }
   return {target, write}
-}
-
-/** The keys that a pattern of SORT names for these elements. */
-function keysOf(pattern: Buffer, elements: readonly Buffer[]): Buffer[] {
-  const {star, keyEnd} = patternParts(pattern)
-  const [before, behind] = [pattern.subarray(0, star), pattern.subarray(star + 1, keyEnd)]
-  return star < 0 ? [] : elements.map((element) => Buffer.concat([before, element, behind]))
 }

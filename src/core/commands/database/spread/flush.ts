@@ -7,7 +7,7 @@ import {hasCommonLog} from '../../../execution/undo/logs-of.ts'
 import {isHiddenTag} from '../../../storage/keyspace/database-keys.ts'
 import {tagsIn} from '../../../storage/keyspace/tag-counts.ts'
 import type {Context} from '../../../execution/context.ts'
-import {indexDropper} from '../../search/index-catalog.ts'
+import {indexDropper} from '../../../execution/cluster-wide/index-catalog.ts'
 
 const OK = Buffer.from('+OK\r\n')
 

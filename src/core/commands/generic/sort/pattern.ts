@@ -8,7 +8,7 @@ import {TYPE_HASH, TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
 import {stringBytes} from '../../../storage/types/string/string-store.ts'
 import {nameRefusal} from '../../../execution/database/spread-buckets.ts'
 import {isReceiptKey} from '../../../../base/receipt-key.ts'
-import {patternParts, staysInBucket} from '../../../execution/database/sort-patterns.ts'
+import {patternParts, staysInBucket} from '../../../../protocol/sort-patterns.ts'
 import type {Spread} from '../../../../base/spread.ts'
 import type {Context, CommandPort} from '../../../execution/context.ts'
 

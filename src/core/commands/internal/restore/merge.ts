@@ -16,7 +16,7 @@ import {Refusal} from '../../../execution/script/shebang.ts'
 import type {RecordedCatalog, StoredUser} from '../../../../record/catalog.ts'
 import type {Catalog, RestoredCatalog} from '../../../cluster/map/catalog.ts'
 import type {CommandPort} from '../../../execution/context.ts'
-import {indexesToAdd} from '../../search/index-catalog.ts'
+import {indexesToAdd} from '../../../execution/cluster-wide/index-catalog.ts'
 
 /** Throws a Refusal. */
 export function merge(

@@ -2,11 +2,11 @@
 import {CATALOG_INDEX_BYTES_MAX, SEARCH_INDEXES_MAX} from '../../../constants.ts'
 import {hasIndexName, ownerOfIndex, successorId, type StoredIndex} from '../../../base/search/stored-index.ts'
 import {clientText} from '../../cluster/events/wording.ts'
-import {changeCatalogThen, newToken} from '../../execution/cluster-wide/catalog-change.ts'
-import {Refusal} from '../../execution/script/shebang.ts'
-import {OK, type Answer} from '../../execution/waiting/waits.ts'
+import {changeCatalogThen, newToken} from './catalog-change.ts'
+import {Refusal} from '../script/shebang.ts'
+import {OK, type Answer} from '../waiting/waits.ts'
 import type {Catalog, CatalogEntry} from '../../cluster/map/catalog.ts'
-import type {Context} from '../../execution/context.ts'
+import type {Context} from '../context.ts'
 import type {Upkeep} from '../../storage/search/upkeep.ts'
 
 /** Returns the new list. Runs again if another change of the catalog is committed first. Throws a Refusal. */

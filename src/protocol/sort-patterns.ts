@@ -1,11 +1,18 @@
 /** The patterns of SORT's BY and GET, which form the names of further keys. */
-import {keyBucket} from '../../../base/crc16.ts'
-import type {Request} from '../../../resp/request.ts'
+import {keyBucket} from '../base/crc16.ts'
 
 const ARROW = '->'
 const ELEMENT = Buffer.from('#')
 /** The number of operands of each option that has some. */
 const OPERANDS: Readonly<Record<string, number>> = {BY: 1, GET: 1, STORE: 1, LIMIT: 2}
+
+/** The i-th argument is `buf[off[i], off[i] + len[i])`. */
+interface Arguments {
+  readonly argc: number
+  readonly buf: Buffer
+  readonly off: readonly number[]
+  readonly len: readonly number[]
+}
 
 export interface PatternParts {
   /** The place of the `*` that stands for the element, or -1. */
@@ -23,6 +30,12 @@ export function patternParts(text: Buffer): PatternParts {
   return {star, keyEnd: hasField ? arrow : text.length, field: hasField ? text.subarray(arrow + ARROW.length) : null}
 }
 
+/** The key that the pattern names for an element. Null if it has no `*`. */
+export function keyOfPattern(text: Buffer, element: Buffer): Buffer | null {
+  const {star, keyEnd} = patternParts(text)
+  return star < 0 ? null : Buffer.concat([text.subarray(0, star), element, text.subarray(star + 1, keyEnd)])
+}
+
 /**
  * True if all keys that the pattern forms are in this bucket. As in Valkey, no special character of a glob may come
  * before the end of the hash tag.
@@ -36,7 +49,7 @@ export function staysInBucket(text: Buffer, bucket: number): boolean {
 }
 
 /** The indexes of the arguments that are patterns, except `GET #` and a BY that only turns sorting off. */
-export function patternPlaces({argc, buf, off, len}: Request): number[] {
+export function patternPlaces({argc, buf, off, len}: Arguments): number[] {
   const text = (i: number): Buffer => buf.subarray(off[i], off[i]! + len[i]!)
   const places: number[] = []
   for (let i = 2; i + 1 < argc; i++) {
@@ -51,7 +64,7 @@ export function patternPlaces({argc, buf, off, len}: Request): number[] {
 }
 
 /** True if a SORT whose keys are in this bucket may read keys of others. */
-export function formsOtherKeys(request: Request, bucket: number): boolean {
+export function formsOtherKeys(request: Arguments, bucket: number): boolean {
   const {buf, off, len} = request
   return patternPlaces(request).some((i) => !staysInBucket(buf.subarray(off[i], off[i]! + len[i]!), bucket))
 }
