@@ -7,7 +7,6 @@
  *   all branches have voted                the home decides, unless nothing was changed
  *   a blocking command has found nothing   it sleeps until a master wakes it
  */
-import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {ERR_NO_MASTER, type HandBackReason} from '../../../protocol/kvbatch.ts'
 import {ERR_SWAPPED} from '../../../protocol/spread-rules.ts'
 import {isErrorReply} from '../../../resp/reply-elements.ts'
@@ -20,13 +19,14 @@ import {homeOfCommands} from '../../execution/database/crossing.ts'
 import {countCall} from '../../execution/script-runner/crossing-script.ts'
 import {NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
 import {unblockedReply} from '../../execution/waiting/blocking.ts'
-import {CONTROL_REFUSE, isSetback, type Setback} from '../branch-protocol.ts'
+import {CONTROL_REFUSE, isSetback} from '../branch-protocol.ts'
 import {stateOf, type MasterStream} from '../outgoing/master-stream.ts'
 import {noMasterError, type Addressee} from '../sender/batch-sender.ts'
 import {controlRequest} from '../stream-protocol.ts'
 import {Decider, type DeciderDispatch} from './decider.ts'
 import {bucketOfKey, errorReply, isNull, wordsOf} from './plan.ts'
 import {sleepOf, type Sleep} from './pops.ts'
+import {hasWaitedTooLong, tryAgain} from './setbacks.ts'
 import {denialOf, planOfTask, type CrossingRequest, type Task} from './task.ts'
 import {Try} from './try.ts'
 import {Turn, type Turns} from './turns.ts'
@@ -36,12 +36,6 @@ import type {PassedAttempts} from '../sender/passed-attempts.ts'
 
 /** A read holds its buckets after this many peeks have met newer values. */
 const PEEKS_MAX = 2
-/** After these setbacks the next try follows without a pause. */
-const AT_ONCE: readonly Setback[] = ['conflict', 'changed', 'held', 'late']
-const RETRY_MS_MIN = 2
-const RETRY_MS_MAX = 50
-/** Another sender's request waits only this long for a master, because that sender may reach one elsewhere. */
-const PASSED_PATIENCE_MS = 500
 const LOOK_AGAIN_MS = 1000
 /** The calls for more buckets take so long to build and send that their time might be late. */
 const TIMELY_BUCKETS_MAX = 2000
@@ -232,7 +226,7 @@ export class Crossing implements StreamListener {
   }
 
   #setBack(task: Task, reason: string, bucket: number): void {
-    const {engine, loop} = this.#dispatch
+    const {engine} = this.#dispatch
     if (reason === 'late') {
       task.holdsFirst = true
       task.buckets = task.buckets!.union(this.#try!.buckets)
@@ -243,30 +237,16 @@ export class Crossing implements StreamListener {
     if (reason === 'changed' || reason === 'held') task.peekCount += reason === 'held' ? PEEKS_MAX : 1
     else engine.commits.counts.retries++
     if (reason !== 'away') task.stuck = null
-    else if (this.#hasWaitedTooLong(task, bucket)) return this.#giveUp(noMasterError(engine, bucket))
+    else if (hasWaitedTooLong(this.#dispatch, task, bucket, this.passed !== null))
+      return this.#giveUp(noMasterError(engine, bucket))
     const isNewPause = reason === 'client-pause' && !this.isPaused
     this.isPaused = reason === 'client-pause'
-    const waitedMs = loop.now() - (task.stuck?.since ?? task.beganAt)
-    const again = (): void =>
-      void (this.#task === task && (task.recalled ? this.#sleep(task, task.sleep!) : this.#tryNow(task)))
-    if (AT_ONCE.includes(reason)) this.#dispatch.soon({send: again})
-    else loop.after(Math.min(RETRY_MS_MAX, RETRY_MS_MIN + waitedMs / 4), again)
+    tryAgain(this.#dispatch, task, reason, () => {
+      if (this.#task !== task) return
+      if (task.recalled) this.#sleep(task, task.sleep!)
+      else this.#tryNow(task)
+    })
     if (isNewPause) this.#client.paused()
-  }
-
-  /**
-   * While buckets move, a large transaction may need many tries. That counts as waiting only if the map stands still.
-   */
-  #hasWaitedTooLong(task: Task, bucket: number): boolean {
-    const {engine, loop} = this.#dispatch
-    const {cluster} = engine
-    const [now, revision] = [loop.now(), cluster?.map.revision ?? 0]
-    const hasMaster = bucket >= 0 && this.#dispatch.tunnelTo(bucket) !== null
-    if (task.stuck === null || (hasMaster && task.stuck.revision !== revision)) task.stuck = {since: now, revision}
-    const {since} = task.stuck
-    if (this.passed !== null) return now - since > PASSED_PATIENCE_MS
-    if (cluster === null) return now - since > DATABASE_PATIENCE_MS
-    return cluster.isGone || cluster.stalls.hasWaitedTooLong(since, now)
   }
 
   #sleep(task: Task, {timeoutMs, looksAgain}: Sleep): void {
