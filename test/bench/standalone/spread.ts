@@ -114,16 +114,16 @@ export function runRoute({rounds = 5, only, before}: PartOptions): Promise<void>
 
 /** The first way is Valkey's. The first round warms up. */
 async function printJobs([valkey, ...others]: readonly Way[], rounds: number): Promise<void> {
-  const ways = [
+  const ways: (Way & {options: Parameters<typeof runJobs>[2]; jobs?: number})[] = [
     {...valkey!, options: {}},
     {...valkey!, name: 'the same with WAIT 1', options: {waitsForReplica: true}},
     ...others.map((way) => ({...way, name: `${way.name}, with a hash tag`, options: {}})),
-    {...others[0]!, name: 'without one', options: {prefix: 'bull'}},
+    {...others[0]!, name: 'without one', options: {prefix: 'bull'}, jobs: JOBS / 10},
     {...others[0]!, name: 'in an ordinary database', options: {prefix: 'bull', db: 1}},
   ]
   const rates = ways.map((): number[] => [])
   for (let round = 0; round <= rounds; round++)
-    for (const [i, {port, options}] of ways.entries()) rates[i]!.push(await runJobs(port, JOBS, options))
+    for (const [i, {port, options, jobs = JOBS}] of ways.entries()) rates[i]!.push(await runJobs(port, jobs, options))
   const row = ['jobs a second', ...rates.map((own) => median(own.slice(1)))]
   printTable('BullMQ, with one worker that takes 50 jobs at a time', ['', ...ways.map(({name}) => name)], [row])
 }
