@@ -197,5 +197,7 @@ export class LogFeeds {
     for (const feed of this.#feeds.values()) if (feed.isOn && !feed.isFollowing(bucket)) isUnlogged = true
     this.#c.sets.doubt(bucket, isUnlogged, DOUBT_UNLOGGED)
     this.#c.updatePeers(bucket)
+    if (this.#c.sets.isLate(bucket) && this.#feeds.values().some(({isOn}) => isOn))
+      this.#c.sets.doubtUntilSwitch(bucket)
   }
 }

@@ -24,6 +24,8 @@ import type {Journal} from './journal.ts'
 export const DOUBT_REFUSES = 1
 /** A reason to doubt a bucket: a synchronous data-log node does not follow it yet. */
 export const DOUBT_UNLOGGED = 2
+/** Replies must wait for a peer that the bucket gets only when its long change ends. */
+const DOUBT_LATE = 4
 
 /** Unused sets are not collected until there are at least this many sets. */
 const SETS_MIN = 16
@@ -78,6 +80,7 @@ export class ReplicaSets {
       return
     }
     const isLate = this.#late.delete(bucket)
+    if (isLate) this.doubt(bucket, false, DOUBT_LATE)
     const set = this.#find(required, receiving)
     const before = this.#setOf[bucket]
     if (set === before) return
@@ -114,6 +117,11 @@ export class ReplicaSets {
     const left = isOn ? reasons | why : reasons & ~why
     if (left === 0) this.#doubted.delete(bucket)
     else this.#doubted.set(bucket, left)
+  }
+
+  /** For a bucket that `isLate`: none of its changes counts as acknowledged until it has its new peers. */
+  doubtUntilSwitch(bucket: number): void {
+    this.doubt(bucket, true, DOUBT_LATE)
   }
 
   /** True while a change of the bucket's peers waits for a long change to end. */

@@ -3,6 +3,7 @@ import {keyBucket} from '../../../../src/base/crc16.ts'
 import {DISK_GRACE_MS} from '../../../../src/core/cluster/recovery/own-disk.ts'
 import {keyOfBucket} from '../../../../src/protocol/migration.ts'
 import {encodeCommand} from '../../../support/raw-connection.ts'
+import {Players, scenario} from './players.ts'
 import {AWAY_MS} from './words.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
@@ -72,6 +73,30 @@ function* heardNotKept(stage: Stage): Script {
   stage.depose(source)
   yield stage.until('its copy serves', () => stage.isServedBy(bucket, successor))
   yield stage.wait(SEEN_MS)
+}
+
+/** Masters begin to wait for a log that lacks a change, while a transaction has a draft in that bucket. */
+function* awaitedInDraft(stage: Stage): Script {
+  const p = yield* Players.open(stage)
+  const {client, bucketOf} = p.cast
+  const {id: node, incarnation} = stage.node(stage.sim.options.nodes)
+  const home = stage.node(p.home)
+  const isAwaited = (): boolean => home.cluster.map.member(node)!.isLogOn
+  yield stage.until('the log is waited for', isAwaited)
+  stage.propose({type: 'log-sync', node, incarnation, isOn: false})
+  yield stage.until('it is no longer', () => !isAwaited())
+  stage.sim.disk.delay = LOG_LATE_MS
+  yield* client.call(p.named(['INCR a'])[0]!, 2)
+  const link = p.linkTo(p.other)
+  link.isStalled = true
+  client.send(...p.named([['EVAL', "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])", '1', 'a', 'c']]))
+  yield stage.until('the draft is open', () => home.engine.effects.isBusy(bucketOf('a')))
+  stage.propose({type: 'log-sync', node, incarnation, isOn: true})
+  yield stage.until('the log is waited for again', isAwaited)
+  yield stage.must('the change counts as unacknowledged', () => !home.cluster.gate.isAcknowledged(bucketOf('a')), 0)
+  stage.sim.disk.delay = 1
+  link.isStalled = false
+  yield* client.expect(2)
 }
 
 /**
@@ -148,6 +173,7 @@ function* lastOtherDiskGoes(stage: Stage, {hasRoom, retryMs = 0, hasHelp = true,
 }
 
 export const unsynced: readonly Scenario[] = [
+  scenario('masters begin to wait for a log while a transaction has a draft', awaitedInDraft, {log: 'sync'}),
   ...RETRIES.map((retry): Scenario => ({
     name: `a master that loses its replica tries its disk, which ${retry.state}`,
     options: {fsync: 'everysec', clocks: 'exact', nodes: 5},
