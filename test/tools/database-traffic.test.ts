@@ -29,7 +29,11 @@ test.each<[string[], string[]]>([
   ],
   [['c WATCH a', 'c UNWATCH', 'c MULTI', 'c SET b 1', 'c EXEC'], []],
   [['c MULTI', 'c DBSIZE', 'c EXEC'], ['slower: DBSIZE in a transaction or script x1']],
-  [['c MULTI', 'c FT.SEARCH i *', 'c EXEC'], ['refused: FT.SEARCH in a transaction or script x1']],
+  [['c MULTI', 'c FT.SEARCH i *', 'c EXEC'], ['slower: FT.SEARCH in a transaction or script x1']],
+  [
+    ['c MULTI', 'c FLUSHALL', 'c EXEC'],
+    ['refused: FLUSHALL in a transaction or script x1', 'refused: MULTI over several databases x1'],
+  ],
   [['c EVAL x 1 {t}a', '+lua GET {t}b'], []],
   [
     ['c EVALSHA x 1 a', '+lua GET b', '+lua GET c', '+c EVALSHA x 1 a', '+lua GET a'],

@@ -73,7 +73,7 @@ const LIST = {
   },
   'late-pop': {
     where: 'the spread database',
-    text: 'A blocking command with keys in several buckets takes its element just after the push. Another request may come in between.',
+    text: 'A blocking command with keys in several buckets takes its element just after the push. Another request may come in between, and take or delete it.',
   },
   'event-order': {
     where: 'the spread database',
