@@ -39,7 +39,7 @@ export interface Task extends ScriptTries {
   buckets: ReadonlySet<number> | null
   /** True if a try holds those buckets before it chooses its time. */
   holdsFirst: boolean
-  /** What the current try does if it commits, besides its changes. */
+  /** Callbacks that run if the current try commits, such as one that drops the indexes after a FLUSHDB. */
   afterCommit: (() => void)[]
   readonly largeSteps: Planner['largeSteps']
   readonly mayWrite: boolean

@@ -20,7 +20,7 @@ export interface Carry {
   readonly target: Buffer
   /** The commands for the target's bucket. `read` sees the keys as they were before the write. */
   write(read: Read): Promise<(readonly (string | number | Buffer)[])[]>
-  /** What happens to the source afterwards. */
+  /** The command that removes the value from its source, once the target has it. */
   readonly rest?: OnKey
 }
 
