@@ -17,6 +17,7 @@
  * cluster continues, because a data log belongs to one cluster and its epochs must continue.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
+import {FAILURE_TIMEOUT_MS} from '../../constants.ts'
 import {holdsNothing} from '../../core/execution/topology/bucket-health.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 
@@ -25,6 +26,8 @@ const POLL_MS = 10
 const ROOM_POLL_MS = 500
 /** After this long without a leader, a leaving node that holds no buckets stops waiting to be removed from the map. */
 const LEADERLESS_MS = 2_000
+/** How long a leaving node waits in all for nodes that are down but still answer, before it stops as the last one. */
+const RETURN_MS = 30_000
 /** How long the last node waits for removed nodes to learn of their removal and disconnect. */
 const LAST_LINGER_MS = 5_000
 
@@ -72,12 +75,21 @@ export function isLast({map, self}: Cluster): boolean {
   return canTake.every((other) => other!.id === self.id)
 }
 
+/** True if a node that could take over has just sent a packet. One that was only slow is soon up again. */
+function isAnyHeard({map, self, links, now}: Cluster): boolean {
+  const since = now - FAILURE_TIMEOUT_MS
+  const isHeard = (index: number): boolean => (links.ofMember(index)?.heardAt ?? Number.NEGATIVE_INFINITY) > since
+  return map.members.some((other) => other && other.id !== self.id && !other.isVoterOnly && isHeard(other.index))
+}
+
 async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> {
   let leaderSeenAt = performance.now()
   let looksForRoomAt = 0
   let isTold = false
-  while (!cluster.isGone && !isLast(cluster) && !leaving.isForced()) {
+  let aloneAt: number | null = null
+  while (!cluster.isGone && !leaving.isForced()) {
     const now = performance.now()
+    if (isLast(cluster) && (!isAnyHeard(cluster) || now - (aloneAt ??= now) > RETURN_MS)) return
     if (now >= looksForRoomAt) {
       if (cluster.memory.isStranded) {
         cluster.stop.problem = 'no other node has the memory for some of its buckets'

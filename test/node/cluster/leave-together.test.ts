@@ -7,19 +7,20 @@ import {existsSync} from 'node:fs'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, onTestFinished, test} from 'vitest'
+import {LEASE_MS_DEFAULT} from '../../../src/constants.ts'
 import {Network} from '../../../src/verify/chaos/drivers/proxy.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {connectTo, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
-import {HOST, untilAtRest} from '../../support/cluster.ts'
+import {HOST, stateOf, untilAtRest} from '../../support/cluster.ts'
 import type {NodeAddress, RunningNode} from '../../../src/node/options.ts'
 
 /** One way. What the last one agrees on alone is decided long before the other hears of it. */
 const DELAY_MS = 40
 
 /** Two nodes with a copy of everything each, and a slow network between them. */
-async function slowPair(): Promise<readonly RunningNode[]> {
+async function slowPair(delayMs: number): Promise<{nodes: readonly RunningNode[]; mend: () => void}> {
   const network = new Network()
   onTestFinished(() => network.close())
   const ports = [await freePort(), await freePort()]
@@ -32,17 +33,26 @@ async function slowPair(): Promise<readonly RunningNode[]> {
   const second = await liveNode({peerPort: ports[1]!, peerVia: via, join: [first.address]})
   const client = await connectTo(first)
   await untilAtRest(client)
-  network.lay({kind: 'slow', delayMs: DELAY_MS}, [
+  const mend = network.lay({kind: 'slow', delayMs}, [
     ['n0', 'n1'],
     ['n1', 'n0'],
   ])
-  return [first, second]
+  return {nodes: [first, second], mend}
 }
 
 test('two nodes that are stopped in the same moment both end', async () => {
-  const nodes = await slowPair()
+  const {nodes} = await slowPair(DELAY_MS)
   const exits = await Promise.all(nodes.map((node) => node.stop('together')))
   expect(exits.map(({exitCode}) => exitCode)).toEqual([0, 0])
+}, 120_000)
+
+test('they also end if one is down for a moment, because it is too slow to renew its lease', async () => {
+  const {nodes, mend} = await slowPair(LEASE_MS_DEFAULT)
+  const client = await connectTo(nodes[0]!)
+  const exits = Promise.all(nodes.map((node) => node.stop('together')))
+  await waitFor('the second is down', async () => (await stateOf(client))!.members.some(({isDown}) => isDown))
+  mend()
+  expect((await exits).map(({exitCode}) => exitCode)).toEqual([0, 0])
 }, 120_000)
 
 test.each([
