@@ -6,8 +6,10 @@ import {encodeReply, parseReply, type Reply} from '../../support/resp-split.ts'
 
 type Normalise = (reply: Reply, args: readonly string[], nowMs: number) => Reply | string
 
-function bytewise(a: Reply, b: Reply): number {
-  return Buffer.compare(encodeReply(a), encodeReply(b))
+/** Encodes each reply once: a sort that encodes for each comparison stalls the nodes in this process. */
+function sortedBy<T>(list: readonly T[], replyOf: (item: T) => Reply): T[] {
+  const encoded = list.map((item) => ({item, bytes: encodeReply(replyOf(item))}))
+  return encoded.sort((a, b) => Buffer.compare(a.bytes, b.bytes)).map(({item}) => item)
 }
 
 function items(reply: Reply): readonly Reply[] {
@@ -22,12 +24,12 @@ function inPairs(list: readonly Reply[]): [Reply, Reply][] {
 
 function sortedPairs(reply: Reply): Reply {
   if (!('items' in reply)) return reply
-  const pairs = inPairs(reply.items).sort((a, b) => bytewise(a[0], b[0]))
+  const pairs = sortedBy(inPairs(reply.items), ([name]) => name)
   return {...reply, items: pairs.flat()}
 }
 
 function sorted(reply: Reply): Reply {
-  return 'items' in reply ? {...reply, items: [...reply.items].sort(bytewise)} : reply
+  return 'items' in reply ? {...reply, items: sortedBy(reply.items, (item) => item)} : reply
 }
 
 function skeleton(reply: Reply): string {

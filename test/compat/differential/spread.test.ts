@@ -6,8 +6,10 @@
  * @module-tag release
  */
 import {afterAll, expect, it} from 'vitest'
+import {LEASE_MS_MAX} from '../../../src/constants.ts'
 import {DatabaseNodes} from '../../support/database-nodes.ts'
 import {beforeAllWith} from '../../support/programs.ts'
+import {callOnce} from '../../support/raw-connection.ts'
 import {startRedis} from '../../support/redis.ts'
 import {compareServers, describeDifference, loadScript, loadScripts, type Difference} from './compare.ts'
 import {KNOWN_DIFFERENCES, judge} from './known-differences.ts'
@@ -38,6 +40,8 @@ beforeAllWith(['redis-server'], async () => {
   redis = await startRedis({config: {'cluster-enabled': 'no'}})
   reference = VALKEY ? await startRedis({config: {'cluster-enabled': 'no'}, program: VALKEY}) : redis
   await cluster.start(3, {spread: 0})
+  // The nodes share this thread with the comparison. A lease that runs out invalidates client-side caches.
+  await callOnce(cluster.nodes[0]!.address.port, 'CONFIG', 'SET', 'lease-ms', LEASE_MS_MAX)
   subject = {kind: 'kv', ...cluster.nodes[1]!.standalone!, pid: process.pid, stop: () => cluster.stop()}
 })
 
