@@ -24,10 +24,8 @@ import type {NodeExit, NodeOptions, RunningNode} from '../../src/node/options.ts
  */
 export async function liveNode(options: Partial<NodeOptions> = {}, log?: NodeLog): Promise<RunningNode> {
   const node = await startNode({...NODE_OPTIONS, hasWatchdog: false, ...options}, log)
-  onTestFinished(async () => {
-    await node.stop('end of test').catch(() => undefined)
-    await node.stop('end of test, at once').catch(() => undefined)
-  })
+  // The second request skips the handover of its buckets, which would take a second or two.
+  onTestFinished(async () => void (await Promise.allSettled([node.stop('end of test'), node.stop('at once')])))
   return node
 }
 
