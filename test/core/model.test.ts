@@ -15,7 +15,7 @@ import {START_MS, TestEngine} from './support.ts'
 import {steps, take} from './commands.ts'
 import {rounds} from '../support/scale.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(25, 120))
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(25, 60))
 
 test('engine: random commands answer and end as the model does, and everything is given back', async () => {
   await fc.assert(

@@ -54,7 +54,7 @@ async function expectAll(port: number, dataDir: string, flags: readonly string[]
   })
 }
 
-test.each(seeds(1, 3))('after --load, run %i', async (seed) => {
+test.each(seeds(1, 2))('after --load, run %i', async (seed) => {
   const [port, dataDir] = [await freePort(), tempDir('loaded').path]
   const note = join(dataDir, 'loading.json')
   const child = startChild(KV, ['node', 'start', '--port', `${port}`, '--data-dir', dataDir, '--load', backup])

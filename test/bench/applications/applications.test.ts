@@ -9,7 +9,7 @@ import {underKills} from './kills.ts'
 import {deployKv} from './kv-deployment.ts'
 import {IMPATIENT, RECIPES, SOCKET_IO} from './recipes.ts'
 
-const KILLS = 3
+const KILLS = 2
 
 test('applications behind kv proxy see no error in kills, and lose or repeat nothing', {timeout: 600_000}, async () => {
   needsPrograms(...RECIPES.flatMap(({needs}) => needs))

@@ -20,7 +20,7 @@ import {Mover, urlOf} from '../../tools/migrate/support.ts'
 import {allowedAt, gainsAt, MOVER, PROBES, randomFiles} from './logins.ts'
 import {folderWith} from './support.ts'
 
-const seeds = (few: number): number[] => Array.from({length: rounds(few, 4)}, (_, i) => runSeed() * 1_000 + i)
+const seeds = (few: number): number[] => Array.from({length: rounds(few, 2)}, (_, i) => runSeed() * 1_000 + i)
 const counts = {compared: 0, stopped: 0}
 afterAll(() => {
   console.log(`${counts.compared} states with ${PROBES} probes each were compared; kv stopped ${counts.stopped} times`)

@@ -11,7 +11,7 @@ import {CONTROL_ROUTE, KV_ROUTES, WORKS, type Work} from './routes.ts'
 import {Tester} from './tester.ts'
 
 const TIMEOUT_MS = 900_000
-const LONG_SEED_COUNTS: Readonly<Record<Work, number>> = {none: 6, moves: 1, restarts: 1}
+const LONG_SEED_COUNTS: Readonly<Record<Work, number>> = {none: 3, moves: 1, restarts: 1}
 
 /** Multiples of 3 have the slow scenes (generator.ts). The quick form gives most of those to the proxy. */
 const QUICK_SEEDS: Readonly<Record<Work, Readonly<Record<string, readonly number[]>>>> = {

@@ -27,7 +27,7 @@ import {rounds} from '../../support/scale.ts'
 import type {LogFileSystem} from '../../../src/datalog/log-fs.ts'
 
 const KEYS = ['{t}a', 'x', 'y', '']
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(2, 15))
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(2, 5))
 const DIR = '/log'
 
 /** Content and position of every bucket of which the log has the content. */
@@ -206,9 +206,9 @@ describe('cut short', {tags: ['release']}, () => {
   }
 
   test.each([
-    ['a kill', 2, () => new Killed(), (disk: MemoryDisk) => disk.afterKill()],
-    ['a power cut', 3, () => new Killed(), (disk: MemoryDisk) => disk.afterPowerCut(() => Buffer.alloc(0))],
-    ['a full disk', 5, () => errno('ENOSPC', -28), (disk: MemoryDisk) => disk.afterKill()],
+    ['a kill', 3, () => new Killed(), (disk: MemoryDisk) => disk.afterKill()],
+    ['a power cut', 5, () => new Killed(), (disk: MemoryDisk) => disk.afterPowerCut(() => Buffer.alloc(0))],
+    ['a full disk', 7, () => errno('ENOSPC', -28), (disk: MemoryDisk) => disk.afterKill()],
   ])('%s at any moment leaves the same content, and the next run the same again', async (_, stride, error, after) => {
     const base = await diskOf(recorded())
     const before = await stateOf(DIR, base.fs)

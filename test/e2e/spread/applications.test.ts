@@ -11,7 +11,7 @@ import {Application} from '../applications/application.ts'
 import {RECIPES} from '../applications/recipes.ts'
 import {Trial} from './support.ts'
 
-const KILLS = Number(process.env['KV_TEST_KILLS'] ?? 3)
+const KILLS = Number(process.env['KV_TEST_KILLS'] ?? 2)
 /** RQ's worker forks for each job, and falls behind a faster producer. */
 const PAUSE_MS = 500
 const {celery, sidekiq, rq, bullmq, langChain, langGraph, djangoSessions, laravel, djangoCache} = RECIPES

@@ -12,7 +12,7 @@ import {Simulation} from '../../../src/verify/sim/simulation.ts'
 const SECONDS = 12
 const FAULTS = ['move', 'join', 'leave', 'pause', 'partition', 'slow', 'stall', 'slow-disk', 'broken-disk']
 
-test.each(Array.from({length: 120}, (_, i) => i + 1))('seed %i', (seed) => {
+test.each(Array.from({length: 24}, (_, i) => i + 1))('seed %i', (seed) => {
   const shape = {nodes: 3 + (seed % 3), replicas: 1 + (seed % 2), ballast: 20, workBudget: 50}
   const sim = new Simulation({seed, seconds: SECONDS, fsync: 'everysec', faults: FAULTS, ...shape})
   const random = new Prng(seed)

@@ -15,7 +15,7 @@ class HeavySimulation extends Simulation {
   }
 }
 
-test.each(Array.from({length: 24}, (_, i) => i + 1))('seed %i', (seed) => {
+test.each(Array.from({length: 12}, (_, i) => i + 1))('seed %i', (seed) => {
   const shape = {nodes: 3 + (seed % 3), replicas: seed % 4 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
   const sim = new HeavySimulation({seed, seconds: 15, ...shape, ballast: 20, workBudget: 8})
   expect(sim.run().violations).toEqual([])

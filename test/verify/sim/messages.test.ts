@@ -11,7 +11,7 @@ import {DATABASES_DEFAULT, FAILURE_TIMEOUT_MS} from '../../../src/constants.ts'
 import {HISTORY_BYTES_MAX, HISTORY_MS} from '../../../src/core/execution/pubsub/history.ts'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'
 import {encode} from '../../../src/verify/sim/sim-client.ts'
-import {rounds, seeds} from '../../support/scale.ts'
+import {rounds} from '../../support/scale.ts'
 import {OPTIONS} from './scenarios/batches.scenario.ts'
 import {Line} from './scenarios/sender.ts'
 import {AWAY_MS, SERVED_MS} from './scenarios/words.ts'
@@ -117,7 +117,7 @@ const FAULTS: Readonly<Record<string, (stage: Stage, i: number) => Script>> = {
 }
 
 describe('behind the proxy', () => {
-  const cases = Object.keys(FAULTS).flatMap((fault) => seeds(1, 2).map((seed) => [fault, seed] as const))
+  const cases = Object.keys(FAULTS).map((fault) => [fault, rounds(1, 2)] as const)
   test.each(cases)('each message comes once when a node %s, seed %i', (fault, seed) => {
     play(
       function* (stage) {

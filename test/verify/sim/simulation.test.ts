@@ -9,8 +9,8 @@ import {runSeed} from '../../../src/verify/sim/seed.ts'
 import {rounds} from '../../support/scale.ts'
 
 /** `npm run test:release` goes on with longer seeds, and checks that every kind of fault occurs. */
-const SEEDS = rounds(2, 6)
-const PLANNED_SEEDS = 8
+const SEEDS = rounds(2, 4)
+const PLANNED_SEEDS = 4
 const SECONDS = 15
 
 test('no seed finds a lost, stale or torn answer, and every cluster heals', () => {

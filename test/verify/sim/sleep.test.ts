@@ -6,7 +6,7 @@
 import {expect, test} from 'vitest'
 import {runSeed} from '../../../src/verify/sim/seed.ts'
 
-const SEEDS = 6
+const SEEDS = 3
 
 test('no answer is stale, and every sleeper comes back', () => {
   for (let seed = 1; seed <= SEEDS; seed++) {

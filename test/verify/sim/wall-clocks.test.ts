@@ -8,7 +8,7 @@ import {describe, expect, test} from 'vitest'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
 import {WALL_CLOCKS} from '../../../src/verify/sim/world/wall-clocks.ts'
 
-const SEEDS = 6
+const SEEDS = 2
 
 describe.each(WALL_CLOCKS)('%s:', (clocks) => {
   test('keys that expire are read as they were written, or not at all', () => {

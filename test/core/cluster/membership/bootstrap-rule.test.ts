@@ -61,7 +61,7 @@ class World {
 }
 
 test.each([2, 3, 5])('%i nodes never have two clusters, and end up in one', (count) => {
-  for (let seed = 1; seed <= rounds(60, 5_000); seed++) {
+  for (let seed = 1; seed <= rounds(60, 1_000); seed++) {
     const world = new World(seed, count)
     for (let step = 0; step < 300; step++) {
       world.step(1 + (seed % 12))

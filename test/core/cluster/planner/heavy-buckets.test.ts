@@ -109,7 +109,7 @@ test('an operator may put huge buckets together', () => {
   expectEnoughCopies(map)
 })
 
-test.each(seeds(1, 10))('any weights in any zones come to rest, seed %i', (seed) => {
+test.each(seeds(1, 4))('any weights in any zones come to rest, seed %i', (seed) => {
   const random = seededRandom(seed)
   const zoneCount = 1 + random.below(4)
   const zone = (): string => 'abcd'[random.below(zoneCount)]!

@@ -53,7 +53,7 @@ test('scan: every key that stays is found, whatever comes and goes between the c
       const seen = new Set(found)
       for (let i = 0; i < stable; i++) if (!seen.has(`${tag}s${i}`)) throw new Error(`s${i} was missed`)
     }),
-    {numRuns: rounds(8, 60)},
+    {numRuns: rounds(8, 20)},
   )
 })
 

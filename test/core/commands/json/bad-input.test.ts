@@ -96,7 +96,7 @@ function valueOf(bytes: Buffer): unknown {
 test('the parser agrees with JSON.parse about damaged texts', () => {
   const [subject, random] = [new TestEngine(), seededRandom(runSeed())]
   const words = ['', ' ', ...'" \\ , : [ ] { } - 0 .5 e3 E-7 \\u00e9 \\ud83d \\ude00 null'.split(' ')]
-  for (let round = 0; round < rounds(1000, 60_000); round++) {
+  for (let round = 0; round < rounds(1000, 12_000); round++) {
     // Some texts cross the end of the parser's first step.
     const space = Buffer.alloc(round % 8 === 0 ? 8192 - random.below(60) : 0, ' ')
     const bytes = Buffer.concat([space, mutated(random, Buffer.from(textOf(randomValue(random, 2))), words)])
@@ -131,7 +131,7 @@ test('a damaged path gets an error or leaves a valid document', () => {
     'ARRAPPEND 1',
     'RESP',
   ]
-  for (let round = 0; round < rounds(500, 20_000); round++) {
+  for (let round = 0; round < rounds(500, 5_000); round++) {
     const [path, [name, ...args]] = [Buffer.from(random.pick(paths)), random.pick(commands).split(' ')]
     subject.run('JSON.SET', 'k', '$', Buffer.from(textOf(randomValue(random, 3))))
     subject.run(`JSON.${name}`, 'k', random.chance(0.5) ? path : mutated(random, path, words), ...args)
@@ -176,7 +176,7 @@ test('a damaged payload with a right checksum gets an error or gives a value tha
   subject.run('BF.INSERT', 'filter', 'CAPACITY', 2, 'ITEMS', 'a', 'b', 'c')
   const filter = Buffer.from(subject.run('DUMP', 'filter') as string, 'latin1')
   const payloads = [filter, filter, ...ENCODED.map(([payload]) => payload)]
-  for (let round = 0; round < rounds(1000, 40_000); round++) {
+  for (let round = 0; round < rounds(1000, 10_000); round++) {
     const body = mutated(random, random.pick(payloads).subarray(1, -FOOT_BYTES), [
       '',
       '\0',

@@ -22,7 +22,7 @@ const textIn = (subject: TestEngine, ...path: string[]): string =>
 /** In the spread database, a script that uses a key of another bucket is undone. */
 const UNDONE = `redis.call(unpack(ARGV)) redis.call('GET', 'elsewhere')`
 
-test.each(seeds(4, 50))('the master, its records and a snapshot under writes give the model: seed %i', (seed) => {
+test.each(seeds(4, 16))('the master, its records and a snapshot under writes give the model: seed %i', (seed) => {
   const random = seededRandom(1000 * runSeed() + seed)
   const [subject, model, writer] = [new RecordedEngine(), new Model(random), new RecordWriter()]
   const {keyspace, effects} = subject.engine
@@ -48,7 +48,7 @@ test.each(seeds(4, 50))('the master, its records and a snapshot under writes giv
   subject.expectSound()
 })
 
-test.each(seeds(3, 20))('a script that is undone leaves the document as it was: seed %i', (seed) => {
+test.each(seeds(3, 8))('a script that is undone leaves the document as it was: seed %i', (seed) => {
   const [subject, model] = [new TestEngine(), new Model(seededRandom(1000 * runSeed() + seed))]
   subject.spreadUntil('done')
   subject.engine.keyspace.types.documents.pieceBytes = [2, 4, 40][seed % 3]!

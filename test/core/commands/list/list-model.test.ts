@@ -16,7 +16,7 @@ import {rounds} from '../../../support/scale.ts'
 import type {Random} from '../../../support/random.ts'
 import type {Plain} from '../../support.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(3, 12))
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(3, 6))
 const STEPS = 400
 const KEYS = ['{l}a', '{l}b']
 

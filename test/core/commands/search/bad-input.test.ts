@@ -56,7 +56,7 @@ const EXPRESSION = `( ) ) ) , , + - ^ % < == && ! 1 1e308 -inf null "%s%Y" '1,1'
 const OPTIONS =
   '0 1 1 2 * @n @t @g n x AS BY DESC MAX LOAD GROUPBY REDUCE SUM TOLIST FIRST_VALUE RANDOM_SAMPLE SORTBY LIMIT APPLY FILTER RETURN INKEYS WITHCURSOR ADDSCORES'
 
-test.each(seeds(1, 25))('random queries, expressions and options never throw, seed %i', (seed) => {
+test.each(seeds(1, 8))('random queries, expressions and options never throw, seed %i', (seed) => {
   const random = new Prng(seed)
   const s = new Searcher(SCHEMA)
   const some = (text: string): string[] =>

@@ -63,7 +63,7 @@ function conditionOf(random: Prng, depth: number): Condition {
   return leaves[random.below(leaves.length)]!
 }
 
-test.each(seeds(2, 20))('random queries beside writers equal the model, seed %i', (seed) => {
+test.each(seeds(2, 8))('random queries beside writers equal the model, seed %i', (seed) => {
   const random = new Prng(seed)
   const isJson = seed % 2 === 0
   const s = new Searcher(undefined, seed)

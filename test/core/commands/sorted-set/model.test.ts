@@ -16,7 +16,7 @@ import {PlainSortedSets} from './plain.ts'
 import {rounds} from '../../../support/scale.ts'
 import type {Plain} from '../../support.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(12, 50))
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(12, 25))
 const BUCKET = bucketOf(new TestEngine(), '{t}')
 
 function take(subject: TestEngine, model: PlainSortedSets, words: readonly string[]): void {

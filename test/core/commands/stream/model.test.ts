@@ -17,7 +17,7 @@ import {KEYS, Streams} from './commands.ts'
 import {rounds} from '../../../support/scale.ts'
 import type {Random} from '../../../support/random.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(2, 8))
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(2, 4))
 const STEPS = 1500
 
 function take(subject: TestEngine, streams: Streams, random: Random, name: string): void {

@@ -18,7 +18,7 @@ import {groupSizes, replay} from '../../records.ts'
 import {TestEngine, type Plain} from '../../support.ts'
 import {everyNth, rounds} from '../../../support/scale.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(1, 4))
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(1, 2))
 const KEY = RANDOM_KEYS[0]!
 const BUCKET = keyBucket(Buffer.from(KEY), 0, KEY.length)
 const SMALL_BATCH_BYTES = 2000

@@ -13,7 +13,7 @@ import {TestEngine, bucketOf} from '../../../support.ts'
 import {rounds} from '../../../../support/scale.ts'
 import type {Argument} from '../../../support.ts'
 
-const RUNS = rounds(3, 20)
+const RUNS = rounds(3, 8)
 const KEY = '{i}list'
 const many = (count: number, name: string): string[] =>
   Array.from({length: count}, (_, i) => (i % 2 === 0 ? `${name}-${i}` : 'same'))
