@@ -191,7 +191,7 @@ export class ReplicaSets {
       hadRecords = true
       this.#flushSet(set)
     }
-    if (hadRecords) this.#effects.ticket++
+    this.#effects.endTurn(hadRecords)
   }
 
   #flushSet(set: ReplicaSet): void {

@@ -57,6 +57,7 @@ export class RecordFeed {
   changes = 0
   /** The number of the current turn. It increases with each flush that sent records. */
   ticket = 1
+  #hasUnsettled = false
   /** For each bucket, the ticket of its last record that went to a listener, or 0 if there was none. */
   readonly ticketOf = new Float64Array(BUCKET_COUNT)
   /**
@@ -403,7 +404,15 @@ export class RecordFeed {
    * replica or log may not have acknowledged its contents.
    */
   unsettle(bucket: number): void {
-    if (this.#writers[bucket] !== null) this.ticketOf[bucket] = this.#ticketOfRest[bucket] = this.ticket
+    if (this.#writers[bucket] === null) return
+    this.ticketOf[bucket] = this.#ticketOfRest[bucket] = this.ticket
+    this.#hasUnsettled = true
+  }
+
+  /** Takes the next ticket if this one was used. A peek trusts only buckets whose ticket is an earlier one. */
+  endTurn(hadRecords: boolean): void {
+    if (hadRecords || this.#hasUnsettled) this.ticket++
+    this.#hasUnsettled = false
   }
 
   /** Like `next`, for a change that affects only the key with this hash. */

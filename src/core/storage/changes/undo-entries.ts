@@ -4,7 +4,7 @@
  *
  *   | key | part | value | op, type, bucket, hash, node, at, and the three lengths |
  *
- * Hot path: `npm run bench -- scripts`.
+ * Hot path: `npm run bench -- wide`.
  */
 import {copyBytes} from '../../../base/bytes.ts'
 import type {Change} from '../../../record/codec.ts'
