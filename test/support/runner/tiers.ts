@@ -8,16 +8,16 @@
  *   scaled    also runs in the release tier, with the large numbers of `rounds` (../scale.ts)
  *
  * KV_TESTS_TIER names the tier of a run. Without it vitest runs every test of the files that it is given.
- * KV_TESTS_GROUP narrows it to one of the two groups of .ci/release.
+ * KV_TESTS_GROUP narrows it to one of the groups of .ci/release.
  */
 import {globSync, readFileSync} from 'node:fs'
 import {REPO_ROOT} from '../paths.ts'
 
 const GROUP = process.env['KV_TESTS_GROUP']
-/** The files whose tests only compute, so that their results do not depend on how much CPU time they get. */
 const COMPUTING = /^test\/(base|core|rdb|record|resp|verify\/(model|sim|workload))\//
-/** Clusters of real processes wait for real timeouts. A test that only computes may have to wait for all of those. */
-const TIMEOUT_MS = GROUP === 'computing' ? 3_600_000 : 300_000
+const CHAOS = /^test\/e2e\/chaos(-resume|-attached)?\.test/
+/** Clusters of real processes wait for real timeouts, and a hunt for an injected bug may try many seeds. */
+const TIMEOUT_MS = GROUP === 'computing' ? 900_000 : 300_000
 
 export const TAGS = [
   {name: 'ci', description: 'Real processes and other programs: .ci/run.', timeout: TIMEOUT_MS},
@@ -49,7 +49,9 @@ export function tiersOf(path: string): Tier[] {
 
 /** The files of a tier. The tag filter alone would load every file, only to skip its tests. */
 export function filesOf(tier: Tier | null): string[] {
-  const isInGroup = (path: string): boolean => !GROUP || COMPUTING.test(path) === (GROUP === 'computing')
+  const groupOf = (path: string): string =>
+    COMPUTING.test(path) ? 'computing' : CHAOS.test(path) ? 'chaos' : 'processes'
+  const isInGroup = (path: string): boolean => !GROUP || groupOf(path) === GROUP
   const files = globSync('test/**/*.test.ts', {cwd: REPO_ROOT}).filter(isInGroup).sort()
   return tier === null ? files : files.filter((path) => tiersOf(path).includes(tier))
 }
