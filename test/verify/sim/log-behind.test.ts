@@ -9,7 +9,7 @@ import {Replica} from '../../../src/core/cluster/replication/replica.ts'
 import {runLogBehind} from '../../../src/verify/sim/faults/log-behind.ts'
 import {rounds, seeds} from '../../support/scale.ts'
 
-const SEEDS = seeds(10, 60)
+const SEEDS = seeds(10, 200)
 
 test('at a random moment', () => {
   const results = SEEDS.map(runLogBehind)
