@@ -7,9 +7,19 @@ export const PLAIN_MAX = 2 ** 52
 export function scoreText(score: number): string {
   if (Number.isInteger(score) && Math.abs(score) < PLAIN_MAX) return Object.is(score, -0) ? '-0' : String(score)
   if (!Number.isFinite(score)) return score > 0 ? 'inf' : '-inf'
-  const [mantissa, power] = Math.abs(score).toExponential().split('e') as [string, string]
+  const size = Math.abs(score)
+  if (size >= 0.001 && size < PLAIN_MAX) return fractionText(String(score), size)
+  const [mantissa, power] = size.toExponential().split('e') as [string, string]
   const digits = mantissa.replace('.', '')
   return (score < 0 ? '-' : '') + placePoint(digits, Number(power) - digits.length + 1)
+}
+
+/** A shorter way to `placePoint`'s result for the usual numbers, which JavaScript writes with a point. */
+function fractionText(text: string, size: number): string {
+  const point = text.indexOf('.')
+  if (size < 1e4 || text.length - point <= 7) return text
+  const second = text.startsWith('-') ? 2 : 1
+  return `${text.slice(0, second)}.${text.slice(second, point)}${text.slice(point + 1)}e+${point - second}`
 }
 
 /** The number digits * 10^power (fpconv_dtoa.c). */

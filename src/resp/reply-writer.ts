@@ -246,7 +246,7 @@ export class ReplyWriter {
   /** A double that is already formatted as text. */
   doubleText(text: string): void {
     if (this.proto === 3) this.#line(',', text)
-    else this.bulkString(text)
+    else this.bulkLatin1(text)
   }
 
   /** RESP2: integer 1 or 0. */
