@@ -28,7 +28,7 @@ function numberOf(text: string): number {
  * Digits with at most one point between them, so few that one division gives the nearest double (Clinger 1990); NaN for
  * all else.
  */
-function plainNumber(bytes: Buffer, from: number, length: number): number {
+export function plainNumber(bytes: Buffer, from: number, length: number): number {
   if (length === 0 || length > EXACT_DIGITS) return Number.NaN
   let value = 0
   let scale = 0

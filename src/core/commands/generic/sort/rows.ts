@@ -2,10 +2,14 @@
  * Stores copies of many byte strings, by index, in a few buffers. Millions of objects would cause garbage collection
  * pauses.
  */
+import {copyBytes} from '../../../../base/bytes.ts'
+import {plainNumber} from '../../sorted-set/score.ts'
+
 const CHUNK_BYTES_MIN = 1024
 const CHUNK_BYTES_MAX = 1 << 20
 /** Longer rows are compared by a call into the runtime. */
 const LOOP_MAX = 64
+const NO_VIEW: DataView = new DataView(new ArrayBuffer(0))
 
 export class Rows {
   count = 0
@@ -14,6 +18,8 @@ export class Rows {
   readonly #chunks: Buffer[] = []
   /** Chunk, offset and length of each row. */
   readonly #places: Uint32Array
+  /** The last chunk, and how much of it is used. */
+  #view = NO_VIEW
   #used = 0
 
   constructor(capacity: number) {
@@ -22,10 +28,12 @@ export class Rows {
 
   add(bytes: Buffer, from: number, length: number): void {
     if (this.#used + length > (this.#chunks.at(-1)?.length ?? -1)) {
-      this.#chunks.push(Buffer.allocUnsafe(Math.max(length, CHUNK_BYTES_MIN, Math.min(this.bytes, CHUNK_BYTES_MAX))))
+      const chunk = Buffer.allocUnsafe(Math.max(length, CHUNK_BYTES_MIN, Math.min(this.bytes, CHUNK_BYTES_MAX)))
+      this.#chunks.push(chunk)
+      this.#view = new DataView(chunk.buffer, chunk.byteOffset, chunk.length)
       this.#used = 0
     }
-    bytes.copy(this.#chunks.at(-1)!, this.#used, from, from + length)
+    copyBytes(this.#chunks.at(-1)!, this.#view, this.#used, bytes, from, length)
     const at = 3 * this.count++
     this.#places[at] = this.#chunks.length - 1
     this.#places[at + 1] = this.#used
@@ -38,6 +46,12 @@ export class Rows {
     const places = this.#places
     const from = places[3 * row + 1]!
     return this.#chunks[places[3 * row]!]!.subarray(from, from + places[3 * row + 2]!)
+  }
+
+  /** The row's value if it is a short decimal without a sign, else NaN. */
+  plainNumber(row: number): number {
+    const places = this.#places
+    return plainNumber(this.#chunks[places[3 * row]!]!, places[3 * row + 1]!, places[3 * row + 2]!)
   }
 
   /** As memcmp, the shorter one first. */

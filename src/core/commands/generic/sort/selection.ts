@@ -4,14 +4,14 @@
  */
 import {TYPE_LIST, TYPE_SET, typeOf} from '../../../storage/keyspace/node.ts'
 import {limitOf} from '../../sorted-set/score.ts'
-import {mergeSort} from './merge-sort.ts'
+import {sortFirst} from './merge-sort.ts'
 import {Rows} from './rows.ts'
 import type {Steps} from '../../../execution/running/generator-job.ts'
 import type {LockedKey} from '../../../execution/running/locked-key.ts'
 import type {SortOptions} from './sort-options.ts'
 
 /** The number of elements that are copied between two checks of the budget, unless they exceed PORTION_BYTES. */
-const PORTION = 16
+const PORTION = 64
 const PORTION_BYTES = 64 * 1024
 const BYTES_PER_COST = 256
 const COMPARE_COST = 0.25
@@ -48,7 +48,7 @@ export function* select(key: LockedKey, options: SortOptions): Steps<Selection |
   }
   const elements = yield* isSet ? copySet(key, total) : copyRange(key, 0, total)
   if (!options.sorts) return {count, at: (i) => elements.get(offset + i)}
-  const order = yield* orderOf(elements, options)
+  const order = yield* orderOf(elements, options, offset + count)
   return order && {count, at: (i) => elements.get(order[offset + i]!)}
 }
 
@@ -88,23 +88,32 @@ function* copyRange(key: LockedKey, first: number, count: number): Steps<Rows> {
 
 /**
  * Elements are compared by a number, then by a text. With ALPHA the number only puts those first that have no weight.
+ * The order may end after the first `wanted`.
  */
-function* orderOf(elements: Rows, {by, isAlpha, isDescending}: SortOptions): Steps<Uint32Array | null> {
+function* orderOf(elements: Rows, {by, isAlpha, isDescending}: SortOptions, wanted: number): Steps<Uint32Array | null> {
   const {count} = elements
   const numbers = new Float64Array(count)
   const texts = isAlpha && by !== null ? new Rows(count) : elements
-  for (let i = 0; i < count && (by !== null || !isAlpha); i++) {
+  const weigh = (i: number): number => {
+    if (by === null && !Number.isNaN((numbers[i] = elements.plainNumber(i)))) return COMPARE_COST
     const element = elements.get(i)
     const weight = by === null ? element : by.valueFor(element)
     if (weight !== null) numbers[i] = isAlpha ? 1 : numberOf(weight)
-    if (Number.isNaN(numbers[i])) return null
     if (isAlpha) texts.add(weight ?? NOTHING, 0, weight?.length ?? 0)
-    yield costOf(element.length) + (by === null ? 0 : costOf(by.bytes + (weight?.length ?? 0)))
+    return costOf(element.length) + (by === null ? 0 : costOf(by.bytes + (weight?.length ?? 0)))
+  }
+  for (let i = 0; i < count && (by !== null || !isAlpha);) {
+    let cost = 0
+    for (; i < count && cost < PORTION; i++) {
+      cost += weigh(i)
+      if (Number.isNaN(numbers[i])) return null
+    }
+    yield cost
   }
   const sign = isDescending ? -1 : 1
   const compare = (a: number, b: number): number =>
     sign * (numbers[a] === numbers[b] ? texts.compare(a, b) : numbers[a]! - numbers[b]!)
-  return yield* mergeSort(count, compare, COMPARE_COST + texts.bytes / count / COMPARED_BYTES_PER_COST)
+  return yield* sortFirst(wanted, count, compare, COMPARE_COST + texts.bytes / count / COMPARED_BYTES_PER_COST)
 }
 
 /** Parses a weight as strtod does. NaN if it is not a number, or is too large or too small for a double. */
