@@ -12,9 +12,10 @@
  *
  * Clients can write any bytes there, so readers trust none.
  */
+import {viewOf} from '../../../base/bytes.ts'
 import {REGISTERS, REGISTER_BITS, REGISTER_MAX} from './registers.ts'
 
-const MAGIC = 'HYLL'
+const MAGIC = Buffer.from('HYLL').readInt32LE(0)
 export const ENCODING_AT = 4
 export const DENSE = 0
 const SPARSE = 1
@@ -35,11 +36,11 @@ export const RUN_LENGTH_MAX = 4
 
 /** An empty HyperLogLog. */
 export const EMPTY = Buffer.concat([Buffer.alloc(HEADER_BYTES), Buffer.from(encodeRun(0, REGISTERS))])
-EMPTY.write(MAGIC, 'latin1')
+EMPTY.writeInt32LE(MAGIC)
 EMPTY[ENCODING_AT] = SPARSE
 
 export function hasHeader(value: Buffer): boolean {
-  if (value.length < HEADER_BYTES || value.toString('latin1', 0, MAGIC.length) !== MAGIC) return false
+  if (value.length < HEADER_BYTES || value.readInt32LE(0) !== MAGIC) return false
   return isDense(value) ? value.length === DENSE_BYTES : value[ENCODING_AT] === SPARSE
 }
 
@@ -94,7 +95,7 @@ export function encodeRun(rank: number, length: number): number[] {
  */
 export function mergeInto(registers: Uint8Array, value: Buffer): boolean {
   if (isDense(value)) {
-    for (let i = 0; i < REGISTERS; i++) registers[i] = Math.max(registers[i]!, readDense(value, i))
+    mergeDense(viewOf(registers), viewOf(value))
     return true
   }
   let index = 0
@@ -106,6 +107,18 @@ export function mergeInto(registers: Uint8Array, value: Buffer): boolean {
     index = end
   }
   return index === REGISTERS
+}
+
+/** Three bytes hold four registers. They are raised together, without a branch that the CPU could not predict. */
+function mergeDense(registers: DataView, value: DataView): void {
+  for (let i = 0, at = HEADER_BYTES - 1; i < REGISTERS; i += 4, at += 3) {
+    const packed = value.getInt32(at, true) >>> 8
+    const ranks = (packed & 0x3f) | ((packed & 0xfc0) << 2) | ((packed & 0x3f000) << 4) | ((packed & 0xfc0000) << 6)
+    const old = registers.getInt32(i, true)
+    // The seventh bit of a byte survives the subtraction if the new rank is not the lower one.
+    const isHigher = ((ranks | 0x40404040) - old) & 0x40404040
+    registers.setInt32(i, old ^ ((old ^ ranks) & (isHigher - (isHigher >> 6))), true)
+  }
 }
 
 /** The registers, a byte each; null if the value is corrupt. */

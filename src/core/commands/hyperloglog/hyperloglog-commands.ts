@@ -8,7 +8,7 @@ import {LockedKey} from '../../execution/running/locked-key.ts'
 import {EVENT_STRING} from '../../storage/changes/events.ts'
 import {applyEdit, editString, patchOf} from '../string/string-patch.ts'
 import {ERR_CORRUPT, hyperLogLogOf} from './access.ts'
-import {ESTIMATE_AT, HEADER_BYTES, STALE, STALE_AT, isDense, mergeInto, registersOf} from './format.ts'
+import {ESTIMATE_AT, HEADER_BYTES, STALE, STALE_AT, isDense, mergeInto, readDense, registersOf} from './format.ts'
 import {pfdebug, pfselftest} from './hyperloglog-debug.ts'
 import {HYPERLOGLOG_SPECS} from './hyperloglog-specs.ts'
 import {REGISTERS, estimate, observe} from './registers.ts'
@@ -31,12 +31,16 @@ function pfadd(c: Context): void {
   const value = node === 0 ? null : hyperLogLogOf(c, node)
   if (node !== 0 && value === null) return
   const {buf, off, len} = c.request
-  added.open(value, c.types.strings.sparseBytesMax)
+  const {sparseBytesMax} = c.types.strings
+  // Most elements do not change a dense value, which then need not be copied.
+  let sketch = value !== null && isDense(value) ? null : added.open(value, sparseBytesMax)
   for (let i = 2; i < c.argc; i++) {
     const {index, rank} = observe(buf, off[i]!, len[i]!)
-    if (!added.raise(index, rank)) return c.fail(ERR_CORRUPT)
+    if (sketch === null && readDense(value!, index) >= rank) continue
+    sketch ??= added.open(value, sparseBytesMax)
+    if (!sketch.raise(index, rank)) return c.fail(ERR_CORRUPT)
   }
-  if (!added.isChanged) return c.out.integer(0)
+  if (!sketch?.isChanged) return c.out.integer(0)
   added.markStale()
   editString(c, node, added.toEdit(), 'pfadd', (out) => out.integer(1))
 }
