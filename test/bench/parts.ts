@@ -20,6 +20,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: [...TABLE_FLAGS, 'keys'],
     load: async () => (await import('./table/table.ts')).runTable,
   },
+  wide: {
+    about: 'CPU of 65 ordinary workloads beside Valkey, on one node and through `kv proxy`',
+    flags: ['quick', 'rounds', 'only', 'kv', 'before'],
+    peer: 'Valkey',
+    load: async () => (await import('./wide/wide.ts')).runWide,
+  },
   overwrites: {
     about: 'memory, disk and pauses during five minutes of overwrites at full speed',
     flags: ['quick', 'minutes', 'peer-minutes', 'keys', 'peers', 'kv', 'before', 'out'],
@@ -62,12 +68,6 @@ export const PARTS: Readonly<Record<string, Part>> = {
     about: "kv keys on 5 M keys: its total beside used_memory, and other clients' p99",
     flags: ['rounds', 'keys'],
     load: async () => (await import('./key-report.ts')).runKeyReport,
-  },
-  'scripts calls': {
-    about: 'CPU of a rate limiter and of a lock in Lua',
-    flags: ['rounds'],
-    peer: 'Redis',
-    load: async () => (await import('./scripts.ts')).runCalls,
   },
   'scripts queue': {
     about: 'BullMQ jobs a second',
@@ -163,17 +163,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['quick', 'rounds', 'only', 'before'],
     load: async () => (await import('./standalone/proxy.ts')).runProxy,
   },
-  'security users': {
+  users: {
     about: 'CPU of a user with key patterns',
     flags: ['rounds'],
     peer: 'Redis',
-    load: async () => (await import('./security.ts')).runUsers,
-  },
-  'security tls': {
-    about: 'CPU of TLS',
-    flags: ['rounds'],
-    peer: 'Redis',
-    load: async () => (await import('./security.ts')).runTls,
+    load: async () => (await import('./users.ts')).runUsers,
   },
   'rolling-restart': {
     about: 'time, bytes and losses of a rolling restart of three nearly full nodes under writes',

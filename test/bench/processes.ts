@@ -28,6 +28,11 @@ export function cpuUs(pid: number): number {
   return threadsUs + endedThreadsUs.get(pid)! + (ticks[13]! + ticks[14]!) * TICK_US
 }
 
+/** The CPU time of a process's main thread so far, in microseconds. */
+export function mainThreadUs(pid: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'utf8')) / 1000
+}
+
 /** The file of this name in /proc for each thread of the process. */
 export function threadFiles(pid: number, name: string): string[] {
   return readdirSync(`/proc/${pid}/task`).flatMap((thread) => {

@@ -1,47 +1,18 @@
-/** Lua scripts beside Redis: CPU of short scripts, BullMQ, and scripts that never end. */
+/** Lua scripts beside Redis: BullMQ, and scripts that never end. */
 import {Queue, Worker} from 'bullmq'
 import {Redis} from 'ioredis'
-import {sha1} from '../../src/base/sha1.ts'
 import {ENDLESS} from '../lua/endless.ts'
 import {encodeCommand, withConnection} from '../support/raw-connection.ts'
 import {rssBytes} from '../support/process-memory.ts'
-import {BOTH_CORES, cpuUs, median, redisBenchmark} from './processes.ts'
+import {BOTH_CORES, median} from './processes.ts'
 import {kvProgram} from './programs.ts'
 import {ask, withRedisAndKv, withServers, type Server} from './server.ts'
 import type {PartOptions} from './options.ts'
 
 const ROUNDS = 5
-const KEYS = 100_000
 /** V8 has compiled what a queue needs after about 15,000. */
 const JOBS = 20_000
 const GENERATED = 100_000
-const TOKEN = '3f2b8c1e9d4a4f6b8e7c5a2d1b0f9e8d'
-
-const LIMITER = `
-redis.call('set', KEYS[1], 0, 'EX', ARGV[2], 'NX')
-local used = redis.call('incrby', KEYS[1], ARGV[1])
-if used > tonumber(ARGV[3]) then return {used, -1} end
-redis.call('expire', KEYS[1], ARGV[2])
-return {used, redis.call('pttl', KEYS[1])}`
-const RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
-
-/** Each with its key and arguments, and what is done before: most locks are held when they are released. */
-const CALLS = [
-  {
-    name: 'rate limiter',
-    source: LIMITER,
-    words: ['limit:__rand_int__', '1', '600', '1000000'],
-    keys: KEYS,
-    before: null,
-  },
-  {
-    name: 'lock release',
-    source: RELEASE,
-    words: ['lock:__rand_int__', TOKEN],
-    keys: 3 * KEYS,
-    before: ['set', 'lock:__rand_int__', TOKEN, 'EX', '600'],
-  },
-] as const
 
 /** The servers take turns; the first round warms them up. */
 async function compare(
@@ -59,23 +30,6 @@ async function compare(
   console.log(
     `${name.padEnd(32)} redis ${redis.toFixed(2)}, kv ${kv.toFixed(2)}, ratio ${(kv / redis).toFixed(2)} (${bar})`,
   )
-}
-
-async function calls(servers: readonly Server[], rounds: number): Promise<void> {
-  for (const {name, source, words, keys, before} of CALLS) {
-    for (const {port} of servers) await withConnection(port, (connection) => connection.call('SCRIPT', 'LOAD', source))
-    for (const [pipeline, requests] of [
-      [16, 160_000],
-      [1, 50_000],
-    ] as const) {
-      await compare(`${name} -P ${pipeline}, CPU us`, '<= 1.5', servers, rounds, async ({port, pid}) => {
-        if (before) redisBenchmark(port, 3 * requests, 64, keys, before)
-        const began = cpuUs(pid)
-        redisBenchmark(port, requests, pipeline, keys, ['evalsha', sha1(source), '1', ...words])
-        return (cpuUs(pid) - began) / requests
-      })
-    }
-  }
 }
 
 /** Sends `WAIT 1` behind each script that is not in a pipeline, and holds the script's reply until that is answered. */
@@ -153,10 +107,6 @@ async function limits({port, pid}: Server, rounds: number): Promise<void> {
     Array.from({length: GENERATED}, (_, i) => `return redis.call('strlen', KEYS[1]) + ${i}`),
     1,
   )
-}
-
-export function runCalls({rounds = ROUNDS}: PartOptions): Promise<void> {
-  return withRedisAndKv((servers) => calls(servers, rounds))
 }
 
 export function runQueue({rounds = ROUNDS}: PartOptions): Promise<void> {

@@ -1,9 +1,4 @@
-/**
- * What users and TLS cost, in CPU for each operation. Users are compared on one process, so that only the login
- * differs.
- */
-import {Authority, tlsFlags} from '../support/certificates.ts'
-import {freePort} from '../support/ports.ts'
+/** What a user's rules cost, in CPU for each operation. The same process is measured with and without the login. */
 import {kvProgram, requirePeer} from './programs.ts'
 import {printTable} from './report.ts'
 import {ask, withServers, type Server} from './server.ts'
@@ -16,11 +11,7 @@ function wayTo({name, clusterPort, pid}: Server): Way {
   return {name, port: clusterPort, pids: [pid]}
 }
 
-function table(title: string, ways: readonly Way[], rounds = 7): void {
-  printTable(title, ['', ...ways.map(({name}) => name)], cpuRows(ways, rounds))
-}
-
-export function runUsers({rounds}: PartOptions): Promise<void> {
+export function runUsers({rounds = 7}: PartOptions): Promise<void> {
   return withServers(async (start) => {
     const ways: Way[] = []
     for (const program of [kvProgram(), requirePeer('Redis')]) {
@@ -28,18 +19,7 @@ export function runUsers({rounds}: PartOptions): Promise<void> {
       await ask(way.port, 'ACL', 'SETUSER', 'app', ...RULES)
       ways.push(way, {...way, name: `${way.name}, user`, flags: ['--user', 'app', '-a', 'pw']})
     }
-    table('A user with three key patterns, of which the last matches; wanted: 1.05 of kv without', ways, rounds)
-  })
-}
-
-export function runTls({rounds}: PartOptions): Promise<void> {
-  return withServers(async (start) => {
-    const [files, port] = [new Authority().node(), await freePort()]
-    const keys = ['--tls-cert-file', files.cert, '--tls-key-file', files.key, '--tls-auth-clients', 'no']
-    const redis = await start(requirePeer('Redis'), {flags: ['--tls-port', `${port}`, ...keys]})
-    const kv = await start(kvProgram(), {flags: tlsFlags(files)})
-    const flags = ['--tls', '--cacert', files.ca]
-    const ways = [{...wayTo(redis), port}, wayTo(kv)].map((way) => ({...way, flags}))
-    table('TLS; wanted: 1.1 of Redis', ways, rounds)
+    const title = 'A user with three key patterns, of which the last matches; wanted: 1.05 of kv without'
+    printTable(title, ['', ...ways.map(({name}) => name)], cpuRows(ways, rounds))
   })
 }

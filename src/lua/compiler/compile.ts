@@ -2,7 +2,7 @@
  * Compiles Lua 5.1 to a JavaScript function, in one pass.
  *
  * Why no library: lua-redis-wasm parses the script on each call, and fengari is Lua 5.3 and has none of Redis'
- * libraries. Both cost several times as much CPU per call as this compiler (`npm run bench -- scripts` measures it).
+ * libraries. Both cost several times as much CPU per call as this compiler (`npm run bench -- wide` measures it).
  *
  * Why a script cannot escape: the code is built from fixed fragments, numbered variables, numbers and JSON literals
  * (code.ts). It never reads a property by a name from the script, because fields live in `Table`. It gets only the

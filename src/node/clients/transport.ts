@@ -3,7 +3,7 @@
  * only the `Transport` interface. `transportOf` is the only way to make one from a socket, and it uses the raw
  * descriptor only if the socket is not encrypted.
  *
- * Hot path: measured by `npm run bench` and `npm run bench -- security`.
+ * Hot path: measured by `npm run bench` and `npm run bench -- wide`.
  */
 import {Socket} from 'node:net'
 import {linger} from '../../sockets/linger.ts'

@@ -8,7 +8,7 @@ import {waitFor} from '../../support/wait.ts'
 import {LOAD_CORE, SERVER_CORE, cpuUs, pin, redisBenchmark} from '../processes.ts'
 import {kvProgram, type Program} from '../programs.ts'
 import {printTable} from '../report.ts'
-import {withServers} from '../server.ts'
+import {withServers, type ServerOptions} from '../server.ts'
 import {KEYS, compare, type Way} from '../ways.ts'
 import {startTwemproxy} from './twemproxy.ts'
 import type {PartOptions} from '../options.ts'
@@ -23,8 +23,13 @@ const LOADS = [
   {pipeline: 16, requests: 1_000_000},
 ]
 
-export async function startProxy({name, path}: Program, nodePort: number, children: Child[], env = {}): Promise<Way> {
-  const child = startChild(path, ['proxy', '--node', `127.0.0.1:${nodePort}`, '--port', '0', '--json'], {env})
+export async function startProxy(
+  {name, path}: Program,
+  nodePort: number,
+  children: Child[],
+  {flags = [], env = {}}: Pick<ServerOptions, 'flags' | 'env'> = {},
+): Promise<Way> {
+  const child = startChild(path, ['proxy', '--node', `127.0.0.1:${nodePort}`, '--port', '0', '--json', ...flags], {env})
   children.push(child)
   const port = await waitFor('the proxy', () => /"port":(\d+)/.exec(child.stdout())?.[1])
   return {name: `${name} proxy`, port: Number(port), pids: [child.pid]}

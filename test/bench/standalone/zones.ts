@@ -69,10 +69,8 @@ async function rowOf(start: typeof Server.start, program: Program): Promise<Cell
     const via: Record<number, number> = {}
     for (const {port} of far) via[port] = await distantPort(network, port)
     const preload = `--import ${REPO_ROOT}dist/src/verify/chaos/drivers/kv/proxy-preload.js`
-    const {port} = await startProxy(program, near!.port, children, {
-      NODE_OPTIONS: preload,
-      KV_CHAOS_VIA: JSON.stringify(via),
-    })
+    const env = {NODE_OPTIONS: preload, KV_CHAOS_VIA: JSON.stringify(via)}
+    const {port} = await startProxy(program, near!.port, children, {env})
     network.lay({kind: 'slow', delayMs: ONE_WAY_MS}, LINKS)
     return [program.name, ...(await latencyOf(port, 'GET')), ...(await latencyOf(port, 'INCR'))]
   } finally {

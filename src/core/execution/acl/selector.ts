@@ -1,7 +1,7 @@
 /**
  * An ACL selector, compiled to check requests. It checks the command first, then the database, keys and channels.
  *
- * Hot path: `check`, measured by `npm run bench -- security`.
+ * Hot path: `check`, measured by `npm run bench -- users`.
  */
 import {matchesGlobAt} from '../../../base/glob.ts'
 import {categoriesOf} from '../command/categories.ts'

@@ -1,6 +1,6 @@
 /**
  * Converts a command's reply to a Lua value, as Redis does. This engine wrote the bytes, so they are not validated. Hot
- * path: `npm run bench -- scripts`.
+ * path: `npm run bench -- wide`.
  */
 import {allocate, spend} from '../../../lua/runtime/budget.ts'
 import {parseNumber} from '../../../lua/runtime/number.ts'
