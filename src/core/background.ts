@@ -68,6 +68,7 @@ export class Background {
     engine.databaseSizes.tick()
     engine.clusterStats.tick()
     engine.backups.tick()
+    engine.saves.tick()
     engine.events.tick()
     engine.tagUsage.share()
     stats.hotKeys.tick(unixMs)

@@ -90,6 +90,7 @@ import type {ClusterMap} from './cluster/map/cluster-map.ts'
 import type {MemberInfo} from './cluster/map/member.ts'
 import {Search} from './execution/search/search.ts'
 import {Commits} from './execution/commit/commits.ts'
+import {Saves} from './execution/backup/saves.ts'
 
 const FIRST_STEP_BUDGET = 1000
 /** The byte '-', with which every error reply begins. */
@@ -157,6 +158,7 @@ export class Engine {
   /** Another node's cluster map, used during startup. Null if this node has its own map, or knows no other node. */
   borrowedMap: BorrowedMap | null = null
   readonly backups: Backups = new Backups(this)
+  readonly saves: Saves = new Saves(this)
   readonly undos: Undos = new Undos(this)
   readonly tuning = new Tuning()
   /**

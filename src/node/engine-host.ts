@@ -10,6 +10,7 @@ import type {
   LogPage,
   ProcessSetting,
   ShutdownResult,
+  SaveEnding,
 } from '../core/execution/host.ts'
 import type {UsersFile} from '../core/execution/acl/users-file.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
@@ -26,6 +27,7 @@ import {ServerCalls} from './clients/server-calls.ts'
 import {processSettings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from '../core/routing/stream-protocol.ts'
 import {usersFileOf} from './security/users-file.ts'
+import {ERR_SAVING} from '../core/execution/backup/saves.ts'
 import type {ClientLimits} from '../protocol/client-limits.ts'
 import type {RdbWish} from '../rdb/order.ts'
 import type {ClientServer} from './clients/server.ts'
@@ -152,13 +154,13 @@ export class EngineHost implements Host {
     return dataLog ? null : 'ERR this node keeps no data log'
   }
 
-  save(done: (error: string | null) => void): string | null {
+  save(done: (error: string | null) => void, ending?: SaveEnding): string | null {
     const {dumper: saver} = this.#live
     if (!saver) return NO_SAVEFILE
     if (saver.isDone) return 'ERR the node is stopping, and all of its data is saved'
     if (!saver.maySave) return 'ERR this node is not part of its cluster yet, and has nothing to save'
-    if (saver.isSaving) return 'ERR Background save already in progress'
-    this.#saveTimes.of(saver.save('snapshot', false)).then(
+    if (saver.isSaving) return ERR_SAVING
+    this.#saveTimes.of(saver.save('snapshot', false, {ending})).then(
       () => {
         this.#log.info({file: saver.path}, 'saved')
         done(null)

@@ -194,13 +194,21 @@ export interface ConnectionHost {
   callServer(call: ServerCall, done: (replies: ServerReplies) => void): void
 }
 
+/** Decides when a savefile ends, which until then follows the changes of its buckets. */
+export interface SaveEnding {
+  /** True while the file must add the buckets that the node begins to serve. */
+  readonly takesNewBuckets: boolean
+  /** Asked again and again, whenever the file has all buckets. With true, the file ends at this moment. */
+  isDue(): boolean
+}
+
 /** The node's files. Each function returns an error text if it cannot begin; otherwise it calls `done` later, once. */
 export interface StorageHost {
   /** Null if no users file is configured. */
   readonly usersFile: UsersFile | null
   /** Reads the data log from position `from` on. `done` gets the page or an error text. */
   readLog(from: LogPlace, bytes: number, done: (page: LogPage | string) => void): string | null
-  save(done: (error: string | null) => void): string | null
+  save(done: (error: string | null) => void, ending?: SaveEnding): string | null
   /** Starts to replace the files of the node's own log with new snapshots. */
   rewriteLog(): string | null
 }

@@ -31,6 +31,7 @@ import type {PeerCalls} from '../cluster/peer/calls.ts'
 import type {Tracking} from './tracking/tracking.ts'
 import type {SentinelWatch} from './sentinel/watch.ts'
 import type {Backups} from './backup/backups.ts'
+import type {Saves} from './backup/saves.ts'
 import type {Undos} from './undo/undos.ts'
 import type {PeerRelay} from './pubsub/relay.ts'
 import type {Search} from './search/search.ts'
@@ -79,6 +80,7 @@ export interface ClusterPort {
   readonly commits: CommitsPort
   readonly calls: PeerCalls
   readonly backups: Backups
+  readonly saves: Saves
   readonly undos: Undos
   readonly search: Search
   readonly events: Events

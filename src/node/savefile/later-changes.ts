@@ -31,6 +31,11 @@ export class LaterChanges implements Disposable {
     this.#seq[bucket] = seq[bucket]!
   }
 
+  /** False if the file has no snapshot of the bucket in its current epoch. */
+  follows(bucket: number): boolean {
+    return !Number.isNaN(this.#seq[bucket]) && this.#epoch[bucket] === this.#engine.effects.epoch[bucket]
+  }
+
   /** True if the changes so far bring the bucket up to date. One that has got another master stays as it was. */
   isCurrent(bucket: number): boolean {
     const {effects} = this.#engine

@@ -1,9 +1,6 @@
 /**
- * Writes and loads savefiles. It writes the buckets' snapshots in slices between turns of the loop, and loads a file at
- * startup.
- *
- * For each bucket, a file holds the snapshot and all changes from its beginning until the file ends (later-changes.ts).
- * At a graceful stop nothing changes any more, so the file is the exact state of the node.
+ * Writes a node's savefile (file-content.ts), and loads one at startup. At a graceful stop nothing changes any more, so
+ * the file is the exact state of the node.
  *
  * A savefile is final only when a cluster ends. While other nodes are alive, or are down with buckets that only they
  * have, a stop writes a snapshot and the node stays a member. A final file would let it create a second cluster.
@@ -14,23 +11,17 @@
 import {setImmediate as nextTurn, setTimeout as sleep} from 'node:timers/promises'
 import {FEATURE_LEVEL} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {KvError} from '../../errors.ts'
-import {RecordCursor, RecordWriter} from '../../record/codec.ts'
-import {BucketSnapshot} from '../../core/storage/keyspace/bucket-snapshot.ts'
+import {RecordCursor} from '../../record/codec.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
-import {ROLE_FOREIGN} from '../../core/cluster/replication/roles.ts'
 import {nameOfKept, KeptSavefiles, SavedBuckets} from './kept-savefiles.ts'
 import {loadSavefile, markUsed, SavefileWriter, savefileExists} from '../../savefile/savefile.ts'
-import {LaterChanges} from './later-changes.ts'
+import {FileContent, RECORDS_PER_TURN, type ContentOptions} from './file-content.ts'
 import type {NodeId} from '../../base/brand.ts'
 import type {Engine} from '../../core/engine.ts'
+import type {SaveEnding} from '../../core/execution/host.ts'
 import type {NodeLog} from '../log.ts'
 import type {SavefileKind, SavefileMeta, SavefileSummary} from '../../savefile/savefile.ts'
 
-/** The number of records written in one turn of the loop, which takes about half a ms. */
-const RECORDS_PER_TURN = 1000
-/** Records are buffered up to this size before they are appended to the file. */
-const APPEND_BYTES = 128 * 1024
 const IDLE_POLL_MS = 5
 
 export interface LoadResult {
@@ -101,15 +92,18 @@ export class Saver {
    * Writes the savefile. Only one save may run at a time, so check `isSaving` first. `isOfStop` is true if the data no
    * longer changes. For `hasCopies`, see `saveCopies`. Errors: E_SAVEFILE, which leaves the old file intact.
    */
-  async save(kind: SavefileKind, isOfStop: boolean, hasCopies = false): Promise<void> {
+  async save(
+    kind: SavefileKind,
+    isOfStop: boolean,
+    {hasCopies = false, ending}: Partial<ContentOptions> = {},
+  ): Promise<void> {
     this.isSaving = true
     this.#hasCopies = hasCopies
     const changes = this.#engine.effects.changes
     try {
       const file = await SavefileWriter.open(this.path, this.#metaOf(kind, isOfStop))
       try {
-        const saved = new SavedBuckets()
-        const keys = await this.#writeBuckets(file, saved)
+        const [keys, saved] = await this.#writeContent(file, ending)
         const {crc} = await file.commit(keys, await this.#kept.beforeSave(this.path, saved))
         this.#kept.remember('written', crc, saved)
       } catch (error) {
@@ -146,7 +140,7 @@ export class Saver {
    * data. Errors: as `save`.
    */
   async saveCopies(): Promise<void> {
-    await this.save('snapshot', false, true)
+    await this.save('snapshot', false, {hasCopies: true})
   }
 
   /** True if the savefile has all of the node's data, so that nothing would be lost if the process ended now. */
@@ -164,91 +158,10 @@ export class Saver {
     this.#isCancelled = true
   }
 
-  async #writeBuckets(file: SavefileWriter, saved: SavedBuckets): Promise<number> {
-    const engine = this.#engine
-    const {epoch, seq} = engine.effects
-    const writer = new RecordWriter()
-    using later = new LaterChanges(engine)
-    const counts = new Float64Array(BUCKET_COUNT)
-    const count = (bucket: number): void => {
-      counts[bucket] = engine.keyspace.bucketCount(bucket)
-      saved.note(bucket, engine.effects.settledSeq(bucket), counts[bucket] > 0)
-    }
-    const drain = async (above: number): Promise<void> => {
-      later.moveTo(writer)
-      await this.#drain(file, writer, above)
-    }
-    writer.chain(file.previous)
-    let left = RECORDS_PER_TURN
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (!this.#isSaved(bucket)) continue
-      // Write this for an empty bucket too, so that the loader can tell an empty bucket from a missing one.
-      writer.clear(bucket, epoch[bucket]!, seq[bucket]!, engine.effects.time)
-      const masterEpoch = epoch[bucket]!
-      // A busy bucket needs a snapshot even if it is blank: a long script or transaction may have emptied it for now.
-      const hasSnapshot = !engine.keyspace.isBlank(bucket) || engine.effects.isBusy(bucket)
-      if (hasSnapshot) left = await this.#writeSnapshot(writer, bucket, left, drain)
-      if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== masterEpoch) {
-        // The bucket got another master meanwhile, whose changes the snapshot lacks. Epoch 0 marks it as missing from
-        // the file (`LoadResult.epochs`).
-        writer.clear(bucket, 0, 0, engine.effects.time)
-        continue
-      }
-      // The snapshot has just finished, so the bucket's current key count and seq describe it exactly.
-      count(bucket)
-      later.follow(bucket)
-      left -= 0.2
-      if (writer.pendingBytes > APPEND_BYTES) await drain(APPEND_BYTES)
-    }
-    later.moveTo(writer)
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (later.isCurrent(bucket)) count(bucket)
-    await this.#drain(file, writer, 0)
-    return counts.reduce((sum, keys) => sum + keys)
-  }
-
-  #isSaved(bucket: number): boolean {
-    const {roles, cluster} = this.#engine
-    if (roles.isServing(bucket)) return true
-    return (
-      this.#hasCopies &&
-      cluster !== null &&
-      cluster.map.isInSync(bucket, cluster.selfIndex) &&
-      cluster.replica.isComplete(bucket)
-    )
-  }
-
-  /** `budget` is the number of records that may still be written in this turn. Returns the remaining budget. */
-  async #writeSnapshot(
-    writer: RecordWriter,
-    bucket: number,
-    budget: number,
-    drain: (above: number) => Promise<void>,
-  ): Promise<number> {
-    const {effects, parking} = this.#engine
-    const snapshot = new BucketSnapshot(effects, bucket, writer)
-    let isParked = false
-    let left = budget
-    try {
-      while ((left = snapshot.step(left)) <= 0) {
-        if (snapshot.needsRest !== isParked) {
-          isParked = !isParked
-          if (isParked) parking.park(bucket)
-          else parking.unpark(bucket)
-        }
-        await drain(0)
-        left = RECORDS_PER_TURN
-      }
-      return left
-    } finally {
-      snapshot.end()
-      if (isParked) parking.unpark(bucket)
-    }
-  }
-
-  async #drain(file: SavefileWriter, writer: RecordWriter, above: number): Promise<void> {
-    if (this.#isCancelled) throw new KvError('E_SAVEFILE', 'the save was cut short because the node stops')
-    if (writer.pendingBytes > above) for (const frames of writer.frames()) await file.append(frames)
-    await nextTurn()
+  async #writeContent(file: SavefileWriter, ending?: SaveEnding): Promise<[keys: number, saved: SavedBuckets]> {
+    const options = {hasCopies: this.#hasCopies, ending, isCancelled: () => this.#isCancelled}
+    using content = new FileContent(this.#engine, file, options)
+    return [await content.write(), content.saved]
   }
 
   /** Loads the savefile into the engine, or returns null if there is none. Nothing is loaded from a damaged file. */

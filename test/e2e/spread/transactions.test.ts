@@ -6,7 +6,7 @@
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {pipeline, ProxyProcess} from '../../proxy/proxy-process.ts'
-import {rawConnection, withConnection, type Arg, type RawConnection} from '../../support/raw-connection.ts'
+import {callOnce, rawConnection, withConnection, type Arg, type RawConnection} from '../../support/raw-connection.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {Trial} from './support.ts'
@@ -104,14 +104,28 @@ test('a backup, an export and the data dirs after a kill of all nodes have whole
   await expectWhole(trial)
 })
 
-test('a savefile that is written during transfers has whole ones', LONG, async () => {
-  const trial = await Trial.start({spread: 0}, 1)
+test('the savefiles that are written during transfers have whole ones', LONG, async () => {
+  const trial = await Trial.start({spread: 0})
+  const {nodes} = trial.cluster
+  const files = nodes.map(({options}) => join(options.dataDir!, 'dump.save'))
+  const saveOn = async (port: number): Promise<void> => expect(await callOnce(port, 'SAVE')).toBe('+OK\r\n')
   await trial.fill(50_000)
   const bank = new Bank(trial.port, 8)
   await bank.goesOn(10)
-  await trial.send('SAVE')
+  await saveOn(nodes[1]!.standalonePort)
+  await expectLoadsWhole(...files)
+  for (const {port} of nodes) await saveOn(port)
+  await expectLoadsWhole(...files)
+  await Promise.all(nodes.map(({port}) => saveOn(port)))
   await bank.close()
-  await expectLoadsWhole(join(trial.cluster.nodes[0]!.options.dataDir!, 'dump.save'))
+  await expectLoadsWhole(...files)
+})
+
+test('a node saves although another master is frozen', LONG, async () => {
+  const {nodes} = (await Trial.start({spread: 0})).cluster
+  nodes[0]!.signal('SIGSTOP')
+  onTestFinished(() => nodes[0]!.signal('SIGCONT'))
+  expect(await callOnce(nodes[1]!.port, 'SAVE')).toBe('+OK\r\n')
 })
 
 test('a search is answered while transactions hold its keys all the time', LONG, async () => {

@@ -23,12 +23,12 @@ function time(c: Context): void {
 }
 
 function save(c: Context): void {
-  c.deferOrFail((reply) => c.engine.host.save((error) => reply(okUnless(error))))
+  c.deferOrFail((reply) => c.engine.saves.request((error) => reply(okUnless(error))))
 }
 
 function bgsave(c: Context): void {
   if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'SCHEDULE'))) return c.fail(ERR_SYNTAX)
-  const error = c.engine.host.save(() => undefined)
+  const error = c.engine.saves.request(() => undefined)
   if (error !== null) return c.fail(error)
   c.out.simple('Background saving started')
 }
