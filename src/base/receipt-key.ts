@@ -7,6 +7,7 @@ import {tagPrefix} from './database-tag.ts'
 
 const PREFIX = 'kv:receipt:'
 const SHAPE = /^kv:receipt:\{\d+\}[0-9a-f]{16}:\d+$/
+const NO_PROCESS = '0'.repeat(16)
 const BYTES_MIN = 32
 const BYTES_MAX = 64
 const K = 107
@@ -21,7 +22,11 @@ export function receiptKey(tag: number, client: string): Buffer {
 
 /** A key that exists only inside a transaction over several buckets. `tag` is a hash tag in braces. */
 export function temporaryKey(tag: string, number: number): Buffer {
-  return Buffer.from(`${PREFIX}${tag}${'0'.repeat(16)}:${number}`)
+  return Buffer.from(`${PREFIX}${tag}${NO_PROCESS}:${number}`)
+}
+
+export function isTemporaryKey(bytes: Buffer, from: number, length: number): boolean {
+  return isReceiptKey(bytes, from, length) && bytes.toString('latin1', from, from + length).includes(`}${NO_PROCESS}:`)
 }
 
 /** Hot path: nearly every key fails one of the first comparisons. */

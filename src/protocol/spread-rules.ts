@@ -12,11 +12,11 @@ export const SPLIT_COMMANDS: ReadonlySet<string> = new Set([
 export const INDEX_READS = ['ft.search', 'ft.aggregate', 'ft.info', 'ft.tagvals']
 /** In a transaction or script, these commands hold all buckets. */
 export const HOLDS_ALL_BUCKETS: ReadonlySet<string> = new Set([
-  ...['dbsize', 'keys', 'scan', 'randomkey', 'flushdb'],
+  ...['dbsize', 'keys', 'scan', 'randomkey', 'flushdb', 'flushall'],
   ...INDEX_READS,
 ])
 /** These commands cover all buckets. */
-export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([...HOLDS_ALL_BUCKETS, 'flushall', 'swapdb'])
+export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([...HOLDS_ALL_BUCKETS, 'swapdb'])
 /**
  * These can wake a blocked client, because they add to a list, sorted set or stream, or can send a message. Each takes
  * effect after its connection's earlier requests, whatever their buckets.

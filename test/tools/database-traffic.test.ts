@@ -30,10 +30,7 @@ test.each<[string[], string[]]>([
   [['c WATCH a', 'c UNWATCH', 'c MULTI', 'c SET b 1', 'c EXEC'], []],
   [['c MULTI', 'c DBSIZE', 'c EXEC'], ['slower: DBSIZE in a transaction or script x1']],
   [['c MULTI', 'c FT.SEARCH i *', 'c EXEC'], ['slower: FT.SEARCH in a transaction or script x1']],
-  [
-    ['c MULTI', 'c FLUSHALL', 'c EXEC'],
-    ['refused: FLUSHALL in a transaction or script x1', 'refused: MULTI over several databases x1'],
-  ],
+  [['c MULTI', 'c FLUSHALL', 'c EXEC'], ['slower: FLUSHALL in a transaction or script x1']],
   [['c EVAL x 1 {t}a', '+lua GET {t}b'], []],
   [
     ['c EVALSHA x 1 a', '+lua GET b', '+lua GET c', '+c EVALSHA x 1 a', '+lua GET a'],
@@ -42,7 +39,7 @@ test.each<[string[], string[]]>([
   [['c EVAL x 2 a b', '+lua GET a', '+lua GET b'], ['slower: EVAL over several buckets x1']],
   [
     ['c KEYS *', 'c FLUSHDB'],
-    ['not-atomic: KEYS over all buckets x1', 'not-atomic: FLUSHDB over all buckets x1'],
+    ['slower: KEYS over all buckets x1', 'slower: FLUSHDB over all buckets x1'],
   ],
   [
     ['c SET a 1', '+c SET b 1', '+c LPUSH q a', '+c LPUSH q b', '+d SET a 1'],

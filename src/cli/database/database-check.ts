@@ -26,7 +26,6 @@ export interface WatchOptions {
 
 const EFFECTS: Readonly<Record<Effect, string>> = {
   refused: 'refused',
-  'not-atomic': 'not atomic',
   reordered: 'reordered',
   slower: 'slower',
 }

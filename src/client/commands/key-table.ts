@@ -38,7 +38,7 @@ export const KEY_TABLE = [
 /** The commands that have no keys. */
 export const WITHOUT_KEYS = [
   'acl asking auth bgrewriteaof bgsave bucketmoved client cluster clusterscan command commandlog config datalog',
-  'dbcount dbflush dbscan dbsearch dbsize dbsizes debug discard dumpbucket echo exec flushall flushdb ft._list',
+  'dbclear dbcount dbflush dbscan dbsearch dbsize dbsizes debug discard dumpbucket echo exec flushall flushdb ft._list',
   'ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor ft.drop ft.dropindex ft.info',
   'ft.search ft.tagvals function goodbye hello info keys kvbackup kvbatch kvfollow kvindexes kvlayout kvrestore',
   'kvspread kvundo lastsave latency listbuckets lolwut module monitor multi pfselftest ping psubscribe psync publish',

@@ -229,7 +229,7 @@ export class BatchReceiver implements Router, BatchSource {
     if (isExec) {
       if (session.database === NO_DATABASE) return Math.max(NONE, session.transactionBucket)
       const isVoid = session.isTransactionBad || session.isDirty
-      return isVoid ? NONE : Math.max(NONE, transactionDatabase(session, this.#engine.databases.count))
+      return isVoid ? NONE : Math.max(NONE, transactionDatabase(session, this.#engine.databases))
     }
     if ((command.bits & USES_DATABASE) === 0 || !command.acceptsArity(request.argc)) return NONE
     if (isUnrepeatable(command, request)) return NONE

@@ -48,6 +48,10 @@ export const WITH_WATCHED = 64
 /** The branch fails if `now` is further than CLOCK_TOLERANCE_MS from the master's clock when it gets the buckets. */
 export const CHECKS_CLOCK = 128
 export const CLOCK_TOLERANCE_MS = 250
+/** The replies wait until all copies have what the buckets have now, because they will leave the cluster. */
+export const AWAITS_COPIES = 256
+/** The branch also holds all that its master serves. The answer is `clock,count,bucket`: how many, and one of them. */
+export const TAKES_ALL = 512
 
 /** The flags of VOTE. HOLDS_ALL: every branch had all its buckets before this vote was asked for. */
 export const HOLDS_ALL = 1
@@ -61,9 +65,20 @@ export const WILL_DECIDE = 2
  *   paused         a node takes no writes for a moment. `client-pause`: because of CLIENT PAUSE
  *   changed        a peek met a newer value. `held`: it met something that a peek cannot read
  *   dirty          a watched key has changed
+ *   slow           it has kept many buckets from other clients, while it waited for one
  *   late           its time is too far from a master's clock, or a key of a new bucket has expired since
  */
-export const SETBACKS = ['conflict', 'away', 'paused', 'client-pause', 'changed', 'held', 'dirty', 'late'] as const
+export const SETBACKS = [
+  'conflict',
+  'away',
+  'paused',
+  'client-pause',
+  'changed',
+  'held',
+  'dirty',
+  'slow',
+  'late',
+] as const
 export type Setback = (typeof SETBACKS)[number]
 
 export function isSetback(text: string): text is Setback {

@@ -51,6 +51,7 @@ import type {LaneState} from '../../protocol/proxy-talk.ts'
 import {askOnce} from './outgoing/ask-once.ts'
 import {Turns} from './crossing/turns.ts'
 import {FinishedTransactions} from './crossing/decider.ts'
+import {Crossing} from './crossing/crossing.ts'
 
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
@@ -286,6 +287,26 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     else if (!ASKS_NO_WRITE.has(name)) sender.unanswered.markWrite()
     sender.plan()
     return sender
+  }
+
+  transact(
+    {database, proto}: Pick<Session, 'database' | 'proto'>,
+    args: readonly (string | Buffer)[],
+    done: (reply: Buffer) => void,
+  ): void {
+    const {streams, client} = this.#ownSession(database, done)
+    const request = requestOf(...args)
+    const commands = [{command: this.engine.table.resolve(request)!, request}]
+    const ignore = (): void => undefined
+    const crossing = new Crossing(this, streams, {
+      ...client,
+      executed: ignore,
+      blocked: ignore,
+      paused: ignore,
+      blockAgain: ignore,
+    })
+    streams.session.proto = proto
+    crossing.add({commands, isTransaction: false, database, isExcepted: false, isOwn: true})
   }
 
   askMaster(bucket: number, words: readonly string[], done: (reply: Buffer | null) => void): () => void {

@@ -58,7 +58,7 @@ export const NOTE_PAUSED = 10
 export const NOTE_STRAYED = 11
 /** A transaction's try has failed on this master. Carries a setback (branch-protocol.ts), or the client's error. */
 export const NOTE_FAILED = 12
-/** The branch waits for a bucket. */
+/** The branch waits for a bucket, whose number the note carries unless it waits for memory. */
 export const NOTE_WAITS = 13
 /** An older transaction waits for the one whose id the note carries. */
 export const NOTE_WOUNDED = 14

@@ -167,6 +167,7 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
     const picker =
       undo ?? new ContentPicker(outline, files, {until: cuts ? until : lastTimeOf(outline, options), buckets}, cuts)
     await spreadRecords(passes, outline, files, picker, options)
+    if (cuts) files.intents.forgetPrepared()
     const summary = {...summaryOf(outline, picker.applied, buckets), damages, ...(undo && {aftermath: undo})}
     return new Rebuilt(summary, outline, files, outline)
   } catch (error) {

@@ -43,6 +43,11 @@ export class ContentIntents {
     else if (this.#prepared.get(bucket)?.id === id) this.#prepared.delete(bucket)
   }
 
+  /** For content that ends before a flush, which may be prepared and decided by then. */
+  forgetPrepared(): void {
+    this.#prepared.clear()
+  }
+
   #release(id: string): void {
     this.#decided.delete(id)
     if (this.#released[0].add(id).size === RELEASED_KEPT) this.#released = [new Set(), this.#released[0]]

@@ -11,7 +11,7 @@ import {parseMonitorLine, type Seen} from './monitor-line.ts'
  *   reordered   other clients may see the request take effect before the one that was pipelined in front of it
  *   slower      the request runs on several masters, or waits for the one in front of it to keep their order
  */
-const EFFECTS = ['refused', 'not-atomic', 'reordered', 'slower'] as const
+const EFFECTS = ['refused', 'reordered', 'slower'] as const
 export type Effect = (typeof EFFECTS)[number]
 
 export interface TrafficFinding {
@@ -35,8 +35,8 @@ interface Script {
 }
 
 const SCRIPTS = /^(eval|evalsha|fcall)(_ro)?$/
-/** These see or change all buckets, one master after the other. */
-const NOT_AT_ONCE = /^(keys|dbsize|flushdb|flushall)$/
+/** These hold all buckets, even outside a transaction. */
+const HOLDS_ALL = /^(keys|dbsize|flushdb|flushall)$/
 const SHOWN_KEYS = 2
 /**
  * The most clients with an open transaction or watched keys that are tracked. MONITOR does not show a disconnect, so
@@ -119,10 +119,9 @@ export class Traffic {
     const what = name.toUpperCase()
     if (this.#refusesName(seen, keys)) return true
     if (isQueued && WHOLE_DATABASE_COMMANDS.has(name) && name !== 'swapdb') return this.#refusesWhole(name, client)
-    if (NOT_AT_ONCE.test(name)) this.#note('not-atomic', `${what} over all buckets`, [], client)
+    if (HOLDS_ALL.test(name)) this.#note('slower', `${what} over all buckets`, [], client)
     const apart = isQueued || name === 'watch' || this.#usesOther(seen) ? null : keysApart(keys[0], seen)
     if (apart === null) return false
-    if (name === 'migrate') return this.#refuse(`${what} over several buckets`, apart, client)
     this.#note('slower', `${what} over several buckets`, apart, client)
     return false
   }
@@ -176,7 +175,8 @@ export class Traffic {
 
   /** True if the command uses keys of another database. */
   #usesOther({name, database, keys, target}: Seen): boolean {
-    if (name === 'flushall' || name === 'swapdb' || (target !== null && target.database !== this.#database)) return true
+    if (name === 'flushall') return database !== this.#database
+    if (name === 'swapdb' || (target !== null && target.database !== this.#database)) return true
     return database !== this.#database && (keys.length > 0 || WHOLE_DATABASE_COMMANDS.has(name))
   }
 

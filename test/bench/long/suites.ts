@@ -137,7 +137,8 @@ export const WITHOUT_CASE: Readonly<Record<string, string>> = {
   'Another process makes the RDB': 'sync psync replconf',
   'It is DUMP or RESTORE, which have cases': 'migrate restore-asking',
   'Only nodes send it, as a part of MOVE and COPY': 'dbtake',
-  'They serve only a spread database, or its conversion': 'dbcount dbscan dbflush kvspread kvspreadkeys kvspreadput',
+  'They serve only a spread database, or its conversion':
+    'dbcount dbscan dbflush dbclear kvspread kvspreadkeys kvspreadput',
   'They use only the definitions of search indexes':
     'ft.create ft.alter ft.aliasadd ft.aliasupdate ft.aliasdel ft._list kvindexes',
   'They are parts or other spellings of search commands that have cases': 'dbsearch ft.cursor ft.drop',

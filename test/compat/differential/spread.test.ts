@@ -26,7 +26,6 @@ const MODE = {protocol: 2, delivery: 'whole', seed: SEED} as const
  */
 const LIMITS: Readonly<Record<string, RegExp>> = {
   'scan: Many keys of many buckets': /no key may begin with \{1\}/,
-  'transactions: Things in a transaction': /send MOVE, COPY ... DB, SWAPDB and FLUSHALL by themselves/,
   'server: WAIT ROLE TIME': /connected_slaves:1/,
 }
 /** FLUSHALL empties one database after the other, so a cache is told several times to drop everything. */

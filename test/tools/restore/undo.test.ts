@@ -128,6 +128,12 @@ beforeEach(async () => {
 })
 afterAll(() => (link.close(), cluster.stop()))
 
+test.each(['FLUSHDB', 'FLUSHALL'])('%s in a transaction of the spread database is undone', async (flush) => {
+  const before = await storedKeys(ports)
+  await undo(await flushed(() => say(`MULTI; GET a; ${flush}; EXEC`)))
+  expect(await storedKeys(ports)).toEqual(before)
+})
+
 describe.each([0, 1])('database %i', (database) => {
   const inIt = (text: string): Promise<string> => say(`SELECT ${database}; ${text}`)
 

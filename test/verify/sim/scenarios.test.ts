@@ -41,6 +41,7 @@ import {stalls} from './scenarios/stalls.scenario.ts'
 import {stops} from './scenarios/stops.scenario.ts'
 import {unsynced} from './scenarios/unsynced.scenario.ts'
 import {versions} from './scenarios/versions.scenario.ts'
+import {whole} from './scenarios/whole.scenario.ts'
 import type {Scenario} from '../../../src/verify/sim/scenario.ts'
 import type {InjectedBug} from '../../../src/base/injected-bugs.ts'
 
@@ -70,6 +71,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'the spread database': spread,
   'transactions over several buckets': crossing,
   'several buckets as one server': oneServer,
+  'the whole spread database': whole,
   lanes,
   search,
   fences,

@@ -9,7 +9,7 @@ import {isOnlyOfDatabase, ownerOfKeys, type KeyOwners} from '../../../base/keys/
 import {SPREAD_TAG, databaseOfTag, isLive, spreadDatabase} from '../../../base/spread.ts'
 import {parkForAll} from '../../execution/admission/admission.ts'
 import {indexDropper} from '../../execution/cluster-wide/index-catalog.ts'
-import {newFlush, reportFlushOfNode} from '../shared/flush-events.ts'
+import {newFlush, reportFlushOfNode} from '../../execution/cluster-wide/flush-events.ts'
 import type {Context} from '../../execution/context.ts'
 
 export function flushMaster(c: Context): void {

@@ -5,7 +5,7 @@
 import {tagOf} from '../../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
 import {park} from '../../execution/admission/admission.ts'
-import {newFlush, reportFlush, type Flush} from '../shared/flush-events.ts'
+import {newFlush, reportFlush, type Flush} from '../../execution/cluster-wide/flush-events.ts'
 import {flushSpread, flushSpreadBucket} from './spread/flush.ts'
 import {deferToMasters} from './spread/whole.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'

@@ -77,7 +77,6 @@ function* listKeys(job: JobContext, listing: Listing): Steps<ReplyHead> {
 
 /** True if another client's hold has a bucket from this one on, even one that is empty for the moment. */
 function isHeldAhead({engine: {parking, roles}, holder}: Listing, first: number): boolean {
-  for (const [bucket, other] of parking.holders)
-    if (other !== holder && bucket >= first && roles.isServing(bucket)) return true
-  return false
+  const isAhead = (bucket: number): boolean => bucket >= first && roles.isServing(bucket)
+  return parking.holders.some((other) => other !== holder && other.buckets.values().some(isAhead))
 }

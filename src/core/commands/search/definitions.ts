@@ -11,7 +11,7 @@ import {changeCatalog, newToken} from '../../execution/cluster-wide/catalog-chan
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
 import {clientText} from '../../cluster/events/wording.ts'
-import {reportDrop, type Dropped} from '../shared/flush-events.ts'
+import {reportDrop, type Dropped} from '../../execution/cluster-wide/flush-events.ts'
 import {deleteTask} from './delete-task.ts'
 import {indexNamed, mayUseIndex, ownerOfSession, requireIndexAccess, searchHandler} from './index-access.ts'
 import {

@@ -39,7 +39,8 @@ export function coverageOf({search, parking, roles, databases}: CommandPort, {ke
   const isMoving = databases.spread?.phase === 'moving' && databases.convertingTag === keys.owner
   const isFenced = (bucket: number): boolean =>
     isMoving || (keys.owner !== NO_TAG && roles.isDatabaseFenced(bucket, keys.owner))
-  const suspects = roles.isFollowing || isMoving ? (parseBuckets(ranges) ?? []) : [...parking.holders.keys()]
+  const suspects =
+    roles.isFollowing || isMoving ? (parseBuckets(ranges) ?? []) : parking.holders.flatMap(({buckets}) => [...buckets])
   return search.shares.coverage(
     ranges,
     suspects.filter((bucket) => parking.isHeldByOther(bucket) || isFenced(bucket)),

@@ -19,6 +19,7 @@ import {isPassedWithoutKeys} from '../database/following.ts'
 import {expireWatched} from './watched-keys.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../context.ts'
+import type {Databases} from '../database/databases.ts'
 import type {QueuedCommand, Session} from '../session/session.ts'
 
 const ERR_MANY = `ERR a transaction ${NOT_ALL_HERE}`
@@ -87,7 +88,7 @@ export function leaveDatabase({command, request, session, bucket}: Context): voi
 export function enterTransaction(c: Context): boolean {
   const {session, engine} = c
   if (session.isTransactionBad || session.isDirty) return true
-  const used = transactionDatabase(session, engine.databases.count)
+  const used = transactionDatabase(session, engine.databases)
   const isPassed = engine.roles.isPassing && session.queue.some(({command}) => isPassedWithoutKeys(command))
   const index = used === NO_DATABASE && isPassed ? session.database : used
   if (index === NO_DATABASE) return true
@@ -183,11 +184,14 @@ export function eachQueued(
 }
 
 /** The database that the queued commands use, after the SELECTs among them, or NO_DATABASE or MANY_DATABASES. */
-export function transactionDatabase(session: Session, count: number): number {
+export function transactionDatabase(session: Session, databases: Databases): number {
+  const {count, allowsCrossing} = databases
   let used = NO_DATABASE
   eachQueued(session, count, (queued, selected) => {
-    if (usesDatabase(queued)) used = both(used, selected)
-    for (const index of reachOf(queued.command, queued.request, count)) used = both(used, index)
+    // A transaction of the spread database can hold all buckets, and so those of the other databases too.
+    const holdsAll = queued.command.fullName === 'flushall' && allowsCrossing && databases.of(selected).isSpread
+    if (usesDatabase(queued) || holdsAll) used = both(used, selected)
+    if (!holdsAll) for (const index of reachOf(queued.command, queued.request, count)) used = both(used, index)
   })
   return used === NO_DATABASE && session.watchesElsewhere ? session.watchedDatabase : used
 }

@@ -182,6 +182,7 @@ const OF_WHOLE_DATABASE = new Set([
   'dbcount',
   'dbscan',
   'dbflush',
+  'dbclear',
   'wait',
   'waitaof',
   'debug|object',

@@ -190,6 +190,10 @@ export class Branch implements Holder {
     const intents = this.#draft === null ? new Map<number, Intent>() : yield* this.#draft.prepare(home)
     this.#dropDraft()
     if (intents.size > 0 && this.#engine.pause.isOn) return false
+    if (intents.size === 0 && holdsAll && !keepsHome) {
+      this.#end()
+      return true
+    }
     this.state = 'prepared'
     for (const bucket of this.buckets) {
       const intent = intents.get(bucket)
@@ -293,7 +297,9 @@ export class Branch implements Holder {
     if (this.state === 'ended') return
     this.#dropDraft()
     this.#homeIntent = null
-    for (const bucket of this.buckets) this.#release(bucket)
+    for (const bucket of this.buckets) this.#engine.parking.release(bucket)
+    this.buckets.clear()
+    this.#intents.clear()
     this.state = 'ended'
     this.#owner.ended(this)
   }

@@ -103,6 +103,10 @@ export class Commits implements BranchOwner, CommitsPort {
     return false
   }
 
+  awaitedBy(branch: Branch): number | undefined {
+    return this.#waiting.get(branch)
+  }
+
   #wantedByOlder(branch: Branch): Set<number> {
     const buckets = new Set<number>()
     for (const [other, bucket] of this.#waiting) if (isOlder(other, branch)) buckets.add(bucket)

@@ -56,6 +56,12 @@ export interface Forwarding {
    * CLUSTERDOWN. In the spread database `bucket` selects the master; the default is the bucket of the command's key.
    */
   ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void, bucket?: number): void
+  /** Like `ask`, for a command that runs as a transaction over several buckets. The reply has the session's protocol. */
+  transact(
+    client: Pick<Session, 'database' | 'proto'>,
+    args: readonly (string | Buffer)[],
+    done: (reply: Buffer) => void,
+  ): void
   /**
    * Sends a command that uses no database to the bucket's master, without retries. Each character is one byte. If there
    * is no reply, `done` gets null, perhaps at once. Returns a function that cancels the request.

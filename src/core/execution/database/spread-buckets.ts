@@ -15,6 +15,7 @@ import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand, type Session} from '../sess
 import {cursorBucket} from './spread-cursor.ts'
 import {triplesProblem} from './json-syntax.ts'
 import {formsOtherKeys} from '../../../protocol/sort-patterns.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Databases} from './databases.ts'
 
@@ -30,6 +31,7 @@ export function spreadBucketOf(command: Command, request: Request): number {
   const {argc, buf, off, len} = request
   if (firstKey === 0) {
     if (fullName === 'dbscan') return cursorBucket(parseSafeInteger(buf, off[1]!, len[1]!))
+    if (fullName === 'dbclear') return parseSafeInteger(buf, off[1]!, len[1]!) & (BUCKET_COUNT - 1)
     return fullName.startsWith('debug|') && argc > 2 ? keyBucket(buf, off[2]!, len[2]!) : NO_BUCKET
   }
   // The look-ahead may have cached a bucket for the database that was selected before, so discard it.
@@ -105,7 +107,7 @@ export function crossingError({hasCommits, allowsCrossing}: Databases): string {
 export function mayCross(databases: Databases, {command, request}: QueuedCommand): boolean {
   const {fullName} = command
   if (rules.WHOLE_DATABASE_COMMANDS.has(fullName)) return rules.HOLDS_ALL_BUCKETS.has(fullName)
-  if (fullName === 'migrate' || fullName.startsWith('kv')) return false
+  if (fullName.startsWith('kv')) return false
   return reachOf(command, request, databases.count).every((index) => databases.of(index).isSpread)
 }
 

@@ -14,6 +14,7 @@ const KNOWN_MAX = 64
 export interface Share {
   readonly ranges: string
   readonly first: number
+  readonly count: number
 }
 
 /** The wanted buckets, divided into those that this node answers for and the rest. */
@@ -43,7 +44,11 @@ export class Shares {
   byMaster(ranges: string, map: ClusterMap | undefined): Share[] {
     if (ranges === this.allBuckets && this.#all && this.#all.revision === map?.revision) return this.#all.shares
     const groups = Map.groupBy(parseBuckets(ranges)!, (bucket) => map?.master[bucket])
-    const shares = Array.from(groups.values(), (buckets) => ({ranges: formatBuckets(buckets), first: buckets[0]!}))
+    const shares = Array.from(groups.values(), (buckets) => ({
+      ranges: formatBuckets(buckets),
+      first: buckets[0]!,
+      count: buckets.length,
+    }))
     if (ranges === this.allBuckets) this.#all = {revision: map?.revision, shares}
     return shares
   }

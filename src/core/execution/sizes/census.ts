@@ -8,6 +8,7 @@ import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {DatabaseKeys} from '../../storage/keyspace/database-keys.ts'
 import {logsOf} from '../undo/logs-of.ts'
+import {isErrorReply} from '../../../resp/reply-elements.ts'
 import type {Databases} from '../database/databases.ts'
 import type {ClusterPort, DataPort} from '../ports.ts'
 
@@ -62,7 +63,24 @@ export function countHere(engine: CensusEngine, buckets: readonly number[], list
   }
 }
 
-/** `done` is called later, with the census or an error text. `index` is the spread database's index. */
+export function emptyCensus(): Census {
+  return {keys: 0, expiring: 0, filled: [], logs: []}
+}
+
+/** Adds a master's reply to the census. Returns the buckets that it has counted, as ranges. */
+export function addCount(engine: ClusterPort, census: Census, reply: Buffer): string {
+  const {served, keys, expiring, filled, logs} = JSON.parse(reply.toString('latin1', 1)) as Count
+  census.logs.push(logs ?? logsOf(engine, []))
+  census.keys += keys
+  census.expiring += expiring
+  census.filled.push(...parseBuckets(filled)!)
+  return served
+}
+
+/**
+ * Each master counts at its own moment. `done` is called later, with the census or an error text. `index` is the spread
+ * database's index.
+ */
 export function takeCensus(
   engine: CensusEngine,
   index: number,
@@ -70,32 +88,24 @@ export function takeCensus(
   done: (result: Census | string) => void,
 ): void {
   const forwarding = engine.databases.forwarding!
-  const census: Census = {keys: 0, expiring: 0, filled: [], logs: []}
+  const census = emptyCensus()
   const counted = new Set<number>()
   const until = forwarding.loop.now() + DATABASE_PATIENCE_MS
   const round = (left: readonly number[]): void => {
-    const byMaster = Map.groupBy(left, (bucket) => engine.cluster?.map.master[bucket])
-    let owed = byMaster.size
+    const shares = [...Map.groupBy(left, (bucket) => engine.cluster?.map.master[bucket]).values()]
+    let owed = shares.length
     let error: string | null = null
     const take = (reply: Buffer): void => {
-      const text = reply.toString('latin1', 1, reply.length - 2)
-      if (reply[0] === '-'.charCodeAt(0)) error ??= text
-      else add(JSON.parse(text) as Count)
+      if (isErrorReply(reply)) error ??= reply.toString('latin1', 1, reply.length - 2)
+      else for (const bucket of parseBuckets(addCount(engine, census, reply))!) counted.add(bucket)
       if (--owed > 0) return
       const rest = left.filter((bucket) => !counted.has(bucket))
       if (error !== null || rest.length === 0) done(error ?? census)
       else if (forwarding.loop.now() > until) done(ERR_NO_MASTER)
       else forwarding.loop.after(RETRY_MS, () => round(rest))
     }
-    for (const buckets of byMaster.values())
+    for (const buckets of shares)
       forwarding.ask(index, ['DBCOUNT', formatBuckets(buckets), String(Number(listsFilled))], take, buckets[0])
-  }
-  const add = ({served, keys, expiring, filled, logs}: Count): void => {
-    for (const bucket of parseBuckets(served)!) counted.add(bucket)
-    census.logs.push(logs ?? logsOf(engine, []))
-    census.keys += keys
-    census.expiring += expiring
-    census.filled.push(...parseBuckets(filled)!)
   }
   round(bucketsWhere(() => true))
 }

@@ -154,7 +154,9 @@ export class Parking {
   readonly #paused: Session[] = []
   #jobs: Running[] = []
   #turn = 0
-  readonly #holders = new Map<number, Holder>()
+  readonly #holderOf = new Array<Holder | undefined>(BUCKET_COUNT).fill(undefined)
+  /** Each holder with the number of its buckets. */
+  readonly #holders = new Map<Holder, number>()
   readonly #found = new WeakMap<Session, ReadonlySet<Holder>>()
   /** The hold that is taking a step. */
   stepping: Holder | null = null
@@ -178,38 +180,47 @@ export class Parking {
    * step.
    */
   isFree(bucket: number): boolean {
-    return this.#locks[bucket] === 0 || (this.stepping !== null && this.#holders.get(bucket) === this.stepping)
+    return this.#locks[bucket] === 0 || (this.stepping !== null && this.#holderOf[bucket] === this.stepping)
   }
 
-  get holders(): ReadonlyMap<number, Holder> {
-    return this.#holders
+  get holders(): Holder[] {
+    return [...this.#holders.keys()]
   }
 
   holderOf(bucket: number): Holder | undefined {
-    return this.#holders.get(bucket)
+    return this.#holderOf[bucket]
   }
 
   /** Any bucket that belongs to a hold other than the one taking a step, or -1 if there is none. */
   get bucketOfOtherHold(): number {
-    for (const [bucket, holder] of this.#holders) if (holder !== this.stepping) return bucket
+    for (const holder of this.#holders.keys()) if (holder !== this.stepping) return bucketOf(holder)
     return -1
   }
 
   /** Locks the bucket for this hold, until the hold ends. */
   give(bucket: number, holder: Holder): void {
-    this.#holders.set(bucket, holder)
+    this.#holderOf[bucket] = holder
+    this.#holders.set(holder, (this.#holders.get(holder) ?? 0) + 1)
     this.#lock(bucket)
   }
 
   /** Ends the hold of one bucket. */
   release(bucket: number): void {
-    this.#holders.delete(bucket)
+    this.#takeBack(bucket)
     this.listener.released()
     this.#unlock(bucket)
   }
 
+  #takeBack(bucket: number): void {
+    const holder = this.#holderOf[bucket]!
+    const count = this.#holders.get(holder)! - 1
+    this.#holderOf[bucket] = undefined
+    if (count > 0) this.#holders.set(holder, count)
+    else this.#holders.delete(holder)
+  }
+
   isHeldByOther(bucket: number): boolean {
-    return (this.#holders.get(bucket) ?? this.stepping) !== this.stepping
+    return (this.#holderOf[bucket] ?? this.stepping) !== this.stepping
   }
 
   /**
@@ -217,9 +228,9 @@ export class Parking {
    * one may be a transaction that has been acknowledged. Later ones matter only while they have changes in place.
    */
   bucketInWayOf(session: Session): number {
-    const found = this.#found.getOrInsertComputed(session, () => new Set(this.#holders.values()))
-    for (const [bucket, holder] of this.#holders)
-      if (holder !== this.stepping && (holder.hasChangesInPlace || found.has(holder))) return bucket
+    const found = this.#found.getOrInsertComputed(session, () => new Set(this.holders))
+    for (const holder of this.#holders.keys())
+      if (holder !== this.stepping && (holder.hasChangesInPlace || found.has(holder))) return bucketOf(holder)
     this.#found.delete(session)
     return -1
   }
@@ -233,7 +244,7 @@ export class Parking {
   mustWait(bucket: number, command: Command, request: Request): boolean {
     if (this.isFree(bucket)) return false
     if (this.showsHolds && command.fullName === 'mget' && !this.isParked(bucket)) return false
-    if (this.isParked(bucket) || command.spec.formsKeys || this.#holders.has(bucket)) return true
+    if (this.isParked(bucket) || command.spec.formsKeys || this.#holderOf[bucket] !== undefined) return true
     // A write without keys, such as FLUSHDB, changes all keys and so must wait.
     if (command.firstKey === 0) return (command.bits & IS_WRITE) !== 0
     if ((command.bits & IS_READ_ONLY) === 0 && this.#effects.isBusy(bucket)) return true
@@ -243,7 +254,7 @@ export class Parking {
   /** True if this key must not be changed now, for example by expiry or eviction. */
   protects(bucket: number, node: number): boolean {
     if (this.#locks[bucket] === 0) return false
-    if (this.#holders.has(bucket)) return true
+    if (this.#holderOf[bucket] !== undefined) return true
     const effects = this.#effects
     return this.isParked(bucket) || effects.isBusy(bucket) || this.#isKeyParked(bucket, effects.keyspace.hashOf(node))
   }
@@ -271,7 +282,8 @@ export class Parking {
     return this.#jobs.some(this.#canStep)
   }
 
-  readonly #canStep = ({job, isVoid}: Running): boolean => isVoid || !(job.isIdle || this.#holders.has(job.bucket))
+  readonly #canStep = ({job, isVoid}: Running): boolean =>
+    isVoid || !(job.isIdle || (job.bucket >= 0 && this.#holderOf[job.bucket] !== undefined))
 
   /** True if a job or hold is running in this bucket. */
   hasJob(bucket: number): boolean {
@@ -351,8 +363,8 @@ export class Parking {
    * later, since the caller may be in the middle of other work.
    */
   abandon(bucket: number): void {
-    const holder: object | undefined = this.#holders.get(bucket)
-    this.#holders.get(bucket)?.lose?.(bucket)
+    const holder: object | undefined = this.#holderOf[bucket]
+    this.#holderOf[bucket]?.lose?.(bucket)
     for (const running of this.#jobs) {
       if ((running.job.bucket !== bucket && running.job !== holder) || running.isVoid) continue
       running.isVoid = true
@@ -428,8 +440,8 @@ export class Parking {
       if (isVoid) this.listener.sendOn(session, job.bucket)
       else this.#answer(session, job)
     }
-    const held = [...this.#holders].flatMap(([bucket, holder]) => ((holder as object) === job ? bucket : []))
-    for (const bucket of held) this.#holders.delete(bucket)
+    const held = [...(this.holders.find((holder) => (holder as object) === job)?.buckets ?? [])]
+    for (const bucket of held) this.#takeBack(bucket)
     if (job.bucket >= 0) held.push(job.bucket)
     if (held.length > 0) this.listener.released()
     for (const bucket of held) this.#unlock(bucket)
@@ -452,6 +464,10 @@ export class Parking {
     job.reply(out)
     if (job.bucket >= 0) this.listener.replied(job.bucket, out.pos - start)
   }
+}
+
+function bucketOf({buckets}: Holder): number {
+  return buckets.values().next().value!
 }
 
 function removeFrom(sessions: Session[], session: Session): void {

@@ -31,6 +31,7 @@ import {
 import {FIRST_KEY_POPS, popFirst, readStreams} from './pops.ts'
 import {sort} from './sort-plan.ts'
 import {WHOLE_PLANS} from './whole-plans.ts'
+import {migrate} from './migrate-plan.ts'
 
 const KEPT_ARGUMENTS_MIN = 1000
 
@@ -47,6 +48,7 @@ const PLANS: Readonly<Record<string, MakePlan>> = {
   'json.mset': setDocuments,
   xread: readStreams,
   xreadgroup: readStreams,
+  migrate,
   sort,
   sort_ro: sort,
 }

@@ -28,17 +28,16 @@ import {bucketOfKey, errorReply, isNull, wordsOf} from './plan.ts'
 import {sleepOf, type Sleep} from './pops.ts'
 import {hasWaitedTooLong, tryAgain} from './setbacks.ts'
 import {denialOf, planOfTask, type CrossingRequest, type Task} from './task.ts'
-import {Try} from './try.ts'
+import {MANY_BUCKETS_MIN, Try} from './try.ts'
 import {Turn, type Turns} from './turns.ts'
 import {declaredBuckets} from './request-plans.ts'
+import {WHOLE_PLANS} from './whole-plans.ts'
 import type {SessionStreams, StreamListener} from '../outgoing/session-streams.ts'
 import type {PassedAttempts} from '../sender/passed-attempts.ts'
 
 /** A read holds its buckets after this many peeks have met newer values. */
 const PEEKS_MAX = 2
 const LOOK_AGAIN_MS = 1000
-/** The calls for more buckets take so long to build and send that their time might be late. */
-const TIMELY_BUCKETS_MAX = 2000
 const COPIED_BYTES_MAX = 256 * 1024
 
 export interface CrossingDispatch extends DeciderDispatch {
@@ -116,6 +115,8 @@ export class Crossing implements StreamListener {
       beganAt: loop.now() - (this.passed?.header.waitedMs ?? 0),
       buckets: null,
       holdsFirst: false,
+      takesAll: commands.some(({command}) => command.fullName in WHOLE_PLANS),
+      inWay: new Set(),
       afterCommit: [],
       largeSteps: new WeakMap(),
       stuck: null,
@@ -152,7 +153,7 @@ export class Crossing implements StreamListener {
     if (mayPeek(task)) return this.#beginTry(task)
     this.#turn = new Turn(() => this.#beginTry(task))
     task.buckets ??= new Set(commands.flatMap(declaredBuckets))
-    task.holdsFirst ||= task.buckets.size > TIMELY_BUCKETS_MAX
+    task.holdsFirst ||= task.takesAll || task.buckets.size >= MANY_BUCKETS_MIN
     if (turns.take(this.#turn, task.buckets)) engine.commits.counts.waits++
   }
 
@@ -189,6 +190,7 @@ export class Crossing implements StreamListener {
         ? Array.from(session.watched, (key) => bucketOfKey(Buffer.from(key, 'latin1')))
         : null,
       sleep: task.sleep,
+      inWay: task.inWay,
       ended: (failure, bucket) =>
         failure === null ? this.#voted(task, this.#try!) : this.#setBack(task, failure, bucket),
     })
@@ -217,9 +219,10 @@ export class Crossing implements StreamListener {
   }
 
   #succeed(task: Task, reply: Buffer): void {
-    const {commands, isTransaction} = task.request
+    const {commands, isTransaction, isOwn} = task.request
     if (task.sleep !== null && isNull(reply)) return this.#sleep(task, task.sleep)
     for (const work of task.afterCommit) work()
+    if (isOwn) return this.#answer(reply)
     for (const queued of commands) countCall(this.#context, queued)
     if (!isTransaction && isErrorReply(reply)) commands[0]!.command.failedCalls++
     this.#answerWith(reply)
@@ -227,8 +230,10 @@ export class Crossing implements StreamListener {
 
   #setBack(task: Task, reason: string, bucket: number): void {
     const {engine} = this.#dispatch
-    if (reason === 'late') {
+    if (reason === 'slow') task.inWay.add(bucket)
+    if (reason === 'slow' || reason === 'late') {
       task.holdsFirst = true
+      task.takesAll ||= this.#try!.takesAll
       task.buckets = task.buckets!.union(this.#try!.buckets)
     }
     this.#dropTry()
@@ -384,5 +389,5 @@ export class Crossing implements StreamListener {
 
 function mayPeek({mayWrite, sleep, peekCount, request}: Task): boolean {
   if (mayWrite || sleep !== null || peekCount >= PEEKS_MAX) return false
-  return request.commands.every(({command}) => (command.bits & RUNS_SCRIPT) === 0)
+  return request.commands.every(({command}) => command.firstKey !== 0 && (command.bits & RUNS_SCRIPT) === 0)
 }

@@ -1,9 +1,9 @@
 /** One try's conversation with one master, over the client's stream to it (branch-protocol.ts). */
 import {isErrorReply, repliesIn} from '../../../resp/reply-elements.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
-import {CONTROL_ABORT, CONTROL_VOTE, parseVote, type Vote} from '../branch-protocol.ts'
+import {CONTROL_ABORT, CONTROL_VOTE, numbersOf, parseVote, type Vote} from '../branch-protocol.ts'
 import {NOTE_FAILED, NOTE_HELD_MESSAGES, NOTE_WAITS, controlRequest, writeRequest} from '../stream-protocol.ts'
-import {OK_REPLY, integerOf, type Call} from './plan.ts'
+import {OK_REPLY, type Call} from './plan.ts'
 import type {Carrier} from '../../../tunnel/stream.ts'
 import type {Tunnel} from '../../../tunnel/tunnel.ts'
 import type {MasterStream, Passenger} from '../outgoing/master-stream.ts'
@@ -34,9 +34,14 @@ export class Link implements Passenger {
   vote: Vote | null = null
   /** True while the master waits for a bucket. */
   isWaiting = false
+  /** The bucket for which it has last waited. */
+  awaited: number | null = null
   isLost = false
   /** The master's clock at its last HOLD, in Unix ms. */
   clock = 0
+  /** After a HOLD with TAKES_ALL: the number of buckets that the master holds, and one of them. */
+  heldCount = 0
+  oneHeld = 0
   /** The next round: the indexes of its calls, and how many of `buckets` the master has been asked for. */
   readonly calls: number[] = []
   askedCount = 0
@@ -105,8 +110,15 @@ export class Link implements Passenger {
     // A job of the master that has thrown gets an error, in place of a vote.
     else if (isErrorReply(reply)) this.#owner.fail(reply.toString('latin1', 1, reply.length - 2))
     else if (index === OF_VOTE && !(this.#hasFailed && reply.equals(OK_REPLY))) this.vote = parseVote(reply)
-    else if (index === OF_HOLD && !reply.equals(OK_REPLY)) this.clock = integerOf(reply)
+    else if (index === OF_HOLD && !reply.equals(OK_REPLY)) this.#held(reply)
     if (!this.owesReplies) this.#owner.progressed()
+  }
+
+  #held(reply: Buffer): void {
+    const [clock, count, bucket] = numbersOf(reply.toString('latin1', 1))
+    this.clock = clock!
+    this.heldCount = count ?? this.heldCount
+    this.oneHeld = bucket ?? this.oneHeld
   }
 
   note(_: MasterStream, kind: number, body: Buffer): void {
@@ -116,6 +128,7 @@ export class Link implements Passenger {
       this.#owner.fail(body.toString(), this.buckets[0])
     } else if (kind === NOTE_WAITS) {
       this.isWaiting = true
+      if (body.length > 0) this.awaited = Number(body.toString())
       this.#owner.progressed()
     }
   }

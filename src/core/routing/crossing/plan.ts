@@ -3,7 +3,6 @@
  * a generator, which yields a round and gets its replies. The buckets stay held until it returns, so it can decide by
  * what it has read. It may be dropped at any yield, and is then made again for the next try.
  */
-import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 import {keyBucket} from '../../../base/crc16.ts'
 import {requestOfList, type Request} from '../../../resp/request.ts'
 import type {Context} from '../../execution/context.ts'
@@ -23,6 +22,8 @@ export interface Round {
   readonly isLast?: boolean
   /** Buckets to hold, besides those of the calls. */
   readonly holds?: Iterable<number>
+  /** The round has no calls, and holds every bucket. Its replies are one bucket of each master. */
+  readonly takesAll?: boolean
   /** Flags of HOLD, besides those of the client's own request. */
   readonly flags?: number
 }
@@ -53,8 +54,8 @@ export interface Planner {
   readonly isAlone: boolean
   /** Kept for later tries: splitting a large command can take longer than a lease, and so fail the try. */
   readonly largeSteps: WeakMap<QueuedCommand, Step | null>
-  /** Work to do if the transaction commits. Null in a script. */
-  readonly afterCommit: (() => void)[] | null
+  /** Work to do if the transaction commits. */
+  readonly afterCommit: (() => void)[]
   /** A new name in this bucket, for a key that ends with the transaction. */
   temporary(bucket: number): Buffer
   /** Replaces the blocking request for its later tries. */
@@ -119,8 +120,9 @@ export function integerOf(reply: Buffer): number {
   return Number(reply.toString('latin1', 1))
 }
 
-export function* holdAll(): Plan<void> {
-  yield {calls: [], holds: bucketsWhere(() => true)}
+/** Returns one bucket of each master. */
+export function* holdAll(): Plan<number[]> {
+  return (yield {calls: [], takesAll: true}).map(integerOf)
 }
 
 /** Runs a plan as a part of another. `change` adapts each of its rounds. */

@@ -70,13 +70,13 @@ function* scriptPlan(outer: RequestPlanner, queued: QueuedCommand): Plan {
         continue
       }
       const flags = OF_SCRIPT | (value.proto === 3 ? IN_RESP3 : 0) | (value.needsRoom ? NEEDS_ROOM : 0)
-      const plan = planOf({...outer, proto: value.proto, isAlone: false, afterCommit: null}, value)
+      const plan = planOf({...outer, proto: value.proto, isAlone: false}, value)
       let rounds = 0
-      const adapt = ({calls, isLast, holds: more = [], flags: own = 0}: Round): Round => {
+      const adapt = ({calls, isLast, takesAll = false, holds: more = [], flags: own = 0}: Round): Round => {
         // A script may catch the error of a command that has changed nothing.
         const isOneCall = rounds++ === 0 && isLast && calls.length === 1
         const added = (isOneCall ? MAY_LACK_ROOM : 0) | (own & ~NEEDS_ROOM)
-        return {calls, flags: flags | added, holds: [...holds, ...more]}
+        return {calls, takesAll, flags: flags | added, holds: [...holds, ...more]}
       }
       step = script.next(yield* within(plan, adapt))
       holds = []

@@ -5,7 +5,7 @@ import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {Task} from './task.ts'
 
 /** After these setbacks the next try follows without a pause. */
-const AT_ONCE: readonly Setback[] = ['conflict', 'changed', 'held', 'late']
+const AT_ONCE: readonly Setback[] = ['conflict', 'changed', 'held', 'slow', 'late']
 const RETRY_MS_MIN = 2
 const RETRY_MS_MAX = 50
 /** Another sender's request waits only this long for a master, because that sender may reach one elsewhere. */

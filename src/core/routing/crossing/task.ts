@@ -23,6 +23,8 @@ export interface CrossingRequest {
   readonly isExcepted: boolean
   /** The error that the request gets instead of running. */
   readonly refusal?: string | null
+  /** True if a command of this node has made the request, and is counted in its place. */
+  readonly isOwn?: boolean
 }
 
 /** For a request that has not been through this node's engine. */
@@ -39,6 +41,10 @@ export interface Task extends ScriptTries {
   buckets: ReadonlySet<number> | null
   /** True if a try holds those buckets before it chooses its time. */
   holdsFirst: boolean
+  /** True if it holds every bucket then. */
+  takesAll: boolean
+  /** Buckets that a try holds even before those, because they are slow to get. */
+  readonly inWay: Set<number>
   /** Callbacks that run if the current try commits, such as one that drops the indexes after a FLUSHDB. */
   afterCommit: (() => void)[]
   readonly largeSteps: Planner['largeSteps']
@@ -80,8 +86,9 @@ export function planOfTask(context: Context, engine: ForwardingEngine, task: Tas
   return task.holdsFirst ? afterHolding(task, plan) : plan
 }
 
-function* afterHolding({home, buckets, mayWrite}: Task, plan: Plan): Plan {
-  yield {calls: [], holds: [home, ...buckets!], flags: mayWrite ? NEEDS_ROOM : 0}
+function* afterHolding({home, buckets, inWay, takesAll, mayWrite}: Task, plan: Plan): Plan {
+  if (inWay.size > 0) yield {calls: [], holds: inWay}
+  yield {calls: [], holds: [home, ...buckets!], takesAll, flags: mayWrite ? NEEDS_ROOM : 0}
   return yield* plan
 }
 

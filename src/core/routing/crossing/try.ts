@@ -16,6 +16,7 @@ import {
   CONTROL_SLEEP,
   HOLDS_ALL,
   MAY_WRITE,
+  TAKES_ALL,
   WILL_DECIDE,
   WITH_WATCHED,
 } from '../branch-protocol.ts'
@@ -24,6 +25,7 @@ import {Link, type LinkOwner} from './link.ts'
 import {bucketOfKey, type Call, type Plan, type Rest, type Round} from './plan.ts'
 import type {Home} from '../../../record/intent.ts'
 import type {Tunnel} from '../../../tunnel/tunnel.ts'
+import type {Share} from '../../execution/search/shares.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {MasterStream} from '../outgoing/master-stream.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
@@ -32,13 +34,19 @@ import type {Carrier} from '../../../tunnel/stream.ts'
 
 const ERR_LARGE_REPLIES = 'ERR the replies of a request over several buckets are too large. Nothing was changed'
 
+/** The calls for more buckets take so long to build and send that their time might be late. */
+export const MANY_BUCKETS_MIN = 2000
+/** A try keeps that many buckets from other clients for at most this long, unless it gets the rest too. */
+const GIVE_WAY_MS = 200
+const SWEEPS_MAX = 10
+
 /** For each tunnel, the last ticket that its master has reported. */
 const TICKETS = new WeakMap<Carrier, number>()
 
 export interface TryOptions {
   readonly home: Home
   readonly since: number
-  /** The time that all calls see, in Unix ms. With 0 the first round has no calls, and its masters' clocks decide. */
+  /** The time that all calls see, in Unix ms. With 0 the masters' clocks decide, after the rounds that have no calls. */
   readonly now: number
   readonly database: number
   /** The session's state for its masters, and whether the transaction leaves that as it is. */
@@ -50,6 +58,8 @@ export interface TryOptions {
   /** The buckets of the keys that the session watches on this node. Null if it watches nothing anywhere. */
   readonly watched: readonly number[] | null
   readonly sleep: Sleep | null
+  /** The buckets because of which earlier tries were `slow`. */
+  readonly inWay: ReadonlySet<number>
   /** Called once. `failure` is a setback or an error, and `bucket` one that it concerns. */
   ended(failure: string | null, bucket: number): void
 }
@@ -62,6 +72,8 @@ export class Try implements LinkOwner {
   readonly links: Link[] = []
   /** True if the votes were asked for when every branch had all its buckets. */
   holdsAll = false
+  /** True once a round has asked for every bucket. */
+  takesAll = false
   readonly #dispatch: Dispatch
   readonly #streams: SessionStreams
   readonly #o: TryOptions
@@ -74,6 +86,9 @@ export class Try implements LinkOwner {
   #replyBytes = 0
   #messageBytes = 0
   #roundCount = 0
+  /** How often the current round has asked the masters for all their buckets. */
+  #sweepCount = 0
+  #hasAll = false
   #now: number
   #isPeek = false
   #hasVoted = false
@@ -100,13 +115,17 @@ export class Try implements LinkOwner {
 
   /** True if the plan has used no bucket but the home. */
   get staysHome(): boolean {
-    return this.#linkOf.keys().every((bucket) => bucket === this.home.bucket)
+    return !this.takesAll && this.#linkOf.keys().every((bucket) => bucket === this.home.bucket)
   }
 
   /** Runs the plan up to its next round with requests. */
   advance(): void {
     while (this.#failure === null && !this.#owesReplies) {
       if (this.reply !== null) return this.#hasVoted ? this.#end() : this.#askForVotes()
+      if (this.takesAll && !this.#hasAll) {
+        this.#endSweep()
+        continue
+      }
       const step = this.#nextStep()
       if (step === null) return
       if (step.done) this.reply = step.value
@@ -141,14 +160,16 @@ export class Try implements LinkOwner {
     return this.links.some(({owesReplies}) => owesReplies)
   }
 
-  #send({calls, holds = [], isLast = false, flags = 0}: Round): void {
+  #send({calls, holds = [], takesAll = false, isLast = false, flags = 0}: Round): void {
     const {home, mayWrite, mayPeek, watched} = this.#o
     const isFirst = this.#roundCount++ === 0
     const knownCount = this.#linkOf.size
+    const asksAll = takesAll && !this.#hasAll
     assert(!this.#hasVoted, 'no round follows the last one')
-    if (!isFirst) this.#now ||= Math.max(...this.links.map(({clock}) => clock))
+    this.takesAll ||= takesAll
+    if (calls.length > 0) this.#now ||= Math.max(...this.links.map(({clock}) => clock))
     this.#calls = calls
-    this.#replies = new Array<Buffer>(calls.length)
+    this.#replies = takesAll && this.#hasAll ? this.#bucketOfEach : new Array<Buffer>(calls.length)
     this.#replyBytes = 0
     this.#isPeek = isFirst && isLast && mayPeek
     if (isFirst && !this.#isPeek) {
@@ -156,16 +177,48 @@ export class Try implements LinkOwner {
       if (watched !== null) for (const master of this.#streams.watching) this.#linkOver(master)
     }
     for (const bucket of holds) this.#link(bucket)
+    if (asksAll) for (const {first} of this.#shares) this.#link(first)
     for (let i = 0; i < calls.length; i++) this.#link(calls[i]!.bucket)?.calls.push(i)
     if (this.#failure !== null) return
-    this.holdsAll = !isFirst && this.#linkOf.size === knownCount
+    this.holdsAll = this.#hasAll || (!isFirst && this.#linkOf.size === knownCount)
     // A reader has nothing to prepare, so its vote must come after all its buckets are held.
     this.#hasVoted = isLast && (mayWrite || this.holdsAll || this.#isPeek)
     const vote = this.#hasVoted ? this.#voteFlags : null
     for (const link of this.links) {
-      const isUsed = link.isNew || link.calls.length > 0 || link.askedCount < link.buckets.length
-      if (isUsed || vote !== null) link.send(isUsed ? this.#head(link, flags, isFirst) : [], calls, vote)
+      const isUsed = asksAll || link.isNew || link.calls.length > 0 || link.askedCount < link.buckets.length
+      if (isUsed || vote !== null)
+        link.send(isUsed ? this.#head(link, flags | (asksAll ? TAKES_ALL : 0), isFirst) : [], calls, vote)
     }
+    if (asksAll || (calls.length === 0 && this.#linkOf.size - knownCount >= MANY_BUCKETS_MIN)) this.#giveWayLater()
+  }
+
+  get #shares(): readonly Share[] {
+    const {cluster, search} = this.#dispatch.engine
+    return search.shares.byMaster(search.shares.allBuckets, cluster?.map)
+  }
+
+  get #bucketOfEach(): Buffer[] {
+    return this.links.flatMap(({heldCount, oneHeld}) => (heldCount > 0 ? Buffer.from(`:${oneHeld}\r\n`) : []))
+  }
+
+  /** Each master has taken what it serves. A bucket that was moving is in none, so the masters are asked again. */
+  #endSweep(): void {
+    const heldCount = this.links.reduce((sum, link) => sum + link.heldCount, 0)
+    this.#hasAll = heldCount === this.#shares.reduce((sum, {count}) => sum + count, 0)
+    if (this.#hasAll) this.#replies = this.#bucketOfEach
+    else if (++this.#sweepCount === SWEEPS_MAX) this.fail('away')
+    else this.#send({calls: [], takesAll: true})
+  }
+
+  /** A long script or a frozen master must not stop the whole database. The next try waits for it first. */
+  #giveWayLater(): void {
+    const round = this.#roundCount
+    this.#dispatch.loop.after(GIVE_WAY_MS, () => {
+      if (this.#roundCount !== round || this.#failure !== null) return
+      const awaited = this.links.flatMap((link) => (link.owesReplies ? (link.awaited ?? link.buckets[0] ?? []) : []))
+      const bucket = awaited.find((one) => !this.#o.inWay.has(one))
+      if (bucket !== undefined) this.fail('slow', bucket)
+    })
   }
 
   get #voteFlags(): number {

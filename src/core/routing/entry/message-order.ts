@@ -119,7 +119,7 @@ export class MessageOrder {
     const {session} = this.#connection
     const {cluster, databases} = this.#dispatch.engine
     let index = (command.bits & USES_DATABASE) === 0 ? NO_DATABASE : session.database
-    if (session.inTransaction) index = transactionDatabase(session, databases.count)
+    if (session.inTransaction) index = transactionDatabase(session, databases)
     // Without a single database the request runs on this node: a transaction over several is never forwarded.
     if (index < 0 || !command.acceptsArity(request.argc)) return THIS_NODE
     const database = databases.of(index)

@@ -10,7 +10,7 @@ import type {ForwardingEngine} from '../host.ts'
 
 /** The database that the queued commands use. If they use none, it is the selected one. */
 export function databaseOfTransaction({databases}: ForwardingEngine, session: Session): number {
-  const used = transactionDatabase(session, databases.count)
+  const used = transactionDatabase(session, databases)
   return used < 0 ? session.database : used
 }
 

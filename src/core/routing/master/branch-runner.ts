@@ -15,6 +15,7 @@ import {Context, DONE, ERR_OUT_OF_MEMORY, PARKED, WAITING, type CommandPort} fro
 import {spreadBucketOf} from '../../execution/database/spread-buckets.ts'
 import {NO_BUCKET, REPLY_ON, type Session} from '../../execution/session/session.ts'
 import {
+  AWAITS_COPIES,
   CLOCK_TOLERANCE_MS,
   CONTROL_ABORT,
   CONTROL_ASK_HOME,
@@ -31,6 +32,7 @@ import {
   MAY_WRITE,
   NEEDS_ROOM,
   OF_SCRIPT,
+  TAKES_ALL,
   WILL_DECIDE,
   WITH_WATCHED,
   formatVote,
@@ -48,6 +50,7 @@ import {
 } from '../stream-protocol.ts'
 import {asCall, callProblem, isLate, jobSteps, peekProblem, takeRelayed, type CallMode} from './branch-calls.ts'
 import {answerQuestion, decide} from './decision.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import type {Home} from '../../../record/intent.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Commits} from '../../execution/commit/commits.ts'
@@ -133,15 +136,20 @@ export class BranchRunner implements Driver {
     const isWatching = (this.#mode.flags & WITH_WATCHED) !== 0
     if (isWatching)
       for (const key of session.watched) buckets.push(keyBucket(Buffer.from(key, 'latin1'), 0, key.length))
+    const takesAll = (this.#mode.flags & TAKES_ALL) !== 0
+    if (takesAll)
+      for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (engine.roles.isServing(bucket)) buckets.push(bucket)
     const problem = isWatching && session.isDirty ? 'dirty' : holdProblem(engine, branch, buckets, this.#mode)
     if (problem !== null) return this.#fail(out, problem)
     if (waitsForRoom(c, branch, this.#mode) || !this.#commits.acquire(branch, buckets)) {
       c.verdict = PARKED
-      return writeNote(out, NOTE_WAITS)
+      return writeNote(out, NOTE_WAITS, () => out.raw(Buffer.from(`${this.#commits.awaitedBy(branch) ?? ''}`)))
     }
     if (isLate(c, this.#mode, buckets)) return this.#fail(out, 'late')
+    if ((this.#mode.flags & AWAITS_COPIES) !== 0) for (const bucket of buckets) engine.gate?.touch(bucket, true)
     if (isWatching) expireWatched(c)
     if (isWatching && session.isDirty) this.#fail(out, 'dirty')
+    else if (takesAll) out.simple(`${engine.now},${branch.buckets.size},${buckets.at(-1) ?? 0}`)
     else out.integer(engine.now)
   }
 

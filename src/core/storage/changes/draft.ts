@@ -6,7 +6,7 @@
  * So a prepared bucket has its old keys, and can be copied, saved and failed over like any other.
  */
 import {assert} from '../../../base/assert.ts'
-import {isReceiptKey} from '../../../base/receipt-key.ts'
+import {isTemporaryKey} from '../../../base/receipt-key.ts'
 import {frameEnd} from '../../../record/batch.ts'
 import {RecordCursor} from '../../../record/cursor.ts'
 import {walkSealed} from '../../../record/frame-walk.ts'
@@ -87,7 +87,7 @@ export class Draft {
     /** For each bucket, the start and end of each record. */
     const places = new Map<number, number[]>()
     const take = ({bucket, buf, keyOff, keyLen, recordOff, recordEnd}: RecordCursor): void => {
-      if (!isReceiptKey(buf, keyOff, keyLen)) places.getOrInsertComputed(bucket, () => []).push(recordOff, recordEnd)
+      if (!isTemporaryKey(buf, keyOff, keyLen)) places.getOrInsertComputed(bucket, () => []).push(recordOff, recordEnd)
     }
     for (let at = 0, end; at < frames.length; at = end) {
       walkSealed(frames, this.#cursor, take, at, (end = frameEnd(frames, at)))

@@ -233,9 +233,13 @@ export class Effects extends BatchFeed {
 
   #clear(bucket: number): void {
     if (this.keyspace.bucketCount(bucket) === 0) return
-    const writer = this.next(bucket)
-    if (writer !== null) writer.clear(bucket, this.epoch[bucket]!, this.seq[bucket]!, this.time)
+    this.recordClear(bucket)
     this.keyspace.clearBucket(bucket)
+  }
+
+  /** Records a CLEAR without applying it. A draft can do so, although it could not undo the change. */
+  recordClear(bucket: number): void {
+    this.next(bucket)?.clear(bucket, this.epoch[bucket]!, this.seq[bucket]!, this.time)
   }
 
   /**

@@ -98,7 +98,12 @@ export class Redo {
     try {
       for (; left > 0 && cursor.next(); left--) {
         const {bucket, buf, keyOff, keyLen, op} = cursor
-        assert(op !== OP_PARTS && op !== OP_CLEAR, 'a draft has only changes of single parts')
+        assert(op !== OP_PARTS, 'a draft has only changes of single parts')
+        if (op === OP_CLEAR) {
+          assert(!effects.isTentative, 'a bucket that is cleared has no other changes')
+          effects.clear(bucket)
+          continue
+        }
         change.read(cursor)
         change.hash = keyspace.hash(buf, keyOff, keyLen)
         change.node = keyspace.find(bucket, change.hash, buf, keyOff, keyLen)

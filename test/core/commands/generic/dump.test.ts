@@ -56,7 +56,7 @@ describe('MIGRATE', () => {
   test('does not redirect its client if the node loses the bucket after the keys were sent', () => {
     const {t, answer} = begin()
     t.engine.parking.abandon(bucketOf(t, '{k}'))
-    const lost = {error: expect.stringMatching(/^IOERR this node lost the bucket/)}
+    const lost = {error: expect.stringMatching(/^IOERR a master changed/)}
     expect(answer({lines: ['+OK', '+OK', '+OK'], failure: null})).toEqual([lost, ['1', '2']])
   })
 

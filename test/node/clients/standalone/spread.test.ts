@@ -190,6 +190,45 @@ describe('the whole database', () => {
     expect(replies.slice(4)).toEqual(['301', 'OK', '0', null, 'OK', ['own']])
   })
 
+  test('FLUSHALL in a transaction or script empties all databases', async () => {
+    const replies = await send(
+      client,
+      'MULTI',
+      'FLUSHALL',
+      'SET a 1',
+      'KEYS *',
+      'EXEC',
+      'SELECT 1',
+      'DBSIZE',
+      'SET b 1',
+    )
+    expect(replies.slice(4, 7)).toEqual([['OK', 'OK', ['a']], 'OK', '0'])
+    const script = ['EVAL', "redis.call('FLUSHALL') return redis.call('DBSIZE')", 0]
+    expect(await send(client, 'SELECT 0', script, 'SELECT 1', 'DBSIZE')).toEqual(['OK', '0', 'OK', '0'])
+  })
+
+  test('a client cannot send the commands with which nodes flush', async () => {
+    for (const words of [['DBFLUSH'], ['DBCLEAR', '0', 'ALL', '']]) {
+      const script = "redis.call('GET', 'a') redis.call('GET', 'b') return redis.call(unpack(ARGV))"
+      await send(client, words, ['EVAL', script, 0, ...words], 'MULTI', 'GET a', 'GET b', words, 'EXEC')
+    }
+    expect(await call('DBSIZE')).toBe('301')
+  })
+
+  test('MIGRATE takes keys of any buckets, and keeps those that the target refuses', async () => {
+    const target = ['MIGRATE', '127.0.0.1', cluster.nodes[2]!.standalone!.port, '', 2, 5000]
+    const other = await open(0, 'SELECT 2', 'SET key:3 taken')
+    await call('PEXPIRE key:2 100000')
+    expect(await call([...target, 'KEYS', 'no', 'none'])).toBe('NOKEY')
+    expect(await call([...target, 'WRONG', 'KEYS', 'key:1', 'key:2'])).toBe('ERR syntax error')
+    expect(await call([...target, 'KEYS', 'key:1', 'key:2', 'key:1', 'no', 'key:3'])).toMatch(/^ERR Target .* BUSYKEY/)
+    expect(await call([...target, 'COPY', 'REPLACE', 'KEYS', 'key:3', 'key:4'])).toBe('OK')
+    const names = 'MGET key:1 key:2 key:3 key:4'
+    expect(await call(names)).toEqual([null, null, 'key:3', 'key:4'])
+    expect(await call(names, other)).toEqual(['key:1', 'key:2', 'key:3', 'key:4'])
+    expect(Number(await call('PTTL key:2', other))).toBeGreaterThan(50_000)
+  })
+
   test('MOVE and SWAPDB work between it and an ordinary database', async () => {
     const moves = ['MOVE key:1 1', 'SELECT 1', 'MOVE own 0', ['SET', '{1}x', '1'], 'MOVE {1}x 0']
     expect(await send(client, ...moves)).toEqual(['1', 'OK', '1', 'OK', rules.reservedName(1)])
@@ -200,6 +239,24 @@ describe('the whole database', () => {
   test('WAIT counts the replicas of all buckets', async () => {
     expect(await call('WAIT 1 0')).toBe('1')
   })
+})
+
+test('KEYS, DBSIZE, RANDOMKEY and FLUSHDB never meet half of a RENAME', async () => {
+  const renamer = await open(2, 'SET a 1')
+  let isOver = false
+  const renaming = (async () => {
+    while (!isOver) await send(renamer, 'RENAME a b', 'RENAME b c', 'RENAME c a')
+  })()
+  try {
+    const name = expect.stringMatching(/^[abc]$/)
+    for (let i = 0; i < 10; i++) {
+      expect(await send(client, 'KEYS *', 'DBSIZE', 'RANDOMKEY')).toEqual([[name], '1', name])
+      expect(await send(client, 'FLUSHDB', 'EXISTS a b c', 'SET a 1')).toEqual(['OK', '0', 'OK'])
+    }
+  } finally {
+    isOver = true
+    await renaming
+  }
 })
 
 describe('transactions and scripts', () => {

@@ -73,7 +73,7 @@ export function leftOver(stage: Stage): Script {
   const isClear = (): boolean =>
     stage.sim.running().every(({engine: {keyspace, commits, parking}}) => {
       const {prepared, decisions} = keyspace.intents
-      return prepared.size + decisions.size + commits.branches.size + parking.holders.size === 0
+      return prepared.size + decisions.size + commits.branches.size + parking.holders.length === 0
     })
   return (function* (): Script {
     stage.restore()

@@ -1,8 +1,11 @@
-/** FLUSHDB on the spread database. Each bucket that has keys is emptied by itself, exactly once. */
+/**
+ * FLUSHDB on the spread database. It is a transaction (routing/crossing/whole-plans.ts). Below feature level 10, each
+ * bucket that has keys is emptied by itself, exactly once.
+ */
 import {NO_TAG} from '../../../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../../../base/spread.ts'
-import {reportDatabase, type Flush} from '../../shared/flush-events.ts'
-import {takeCensus} from '../../../execution/sizes/census.ts'
+import {reportDatabase, type Flush} from '../../../execution/cluster-wide/flush-events.ts'
+import {spreadKeysOf, takeCensus} from '../../../execution/sizes/census.ts'
 import {hasCommonLog} from '../../../execution/undo/logs-of.ts'
 import {isHiddenTag} from '../../../storage/keyspace/database-keys.ts'
 import {tagsIn} from '../../../storage/keyspace/tag-counts.ts'
@@ -16,6 +19,9 @@ export function flushSpread(c: Context, flush: Flush, index: number, done: (repl
   const {engine} = c
   const dropIndexes = indexDropper(c, ({keys}) => keys.owner === SPREAD_TAG)
   const end = (reply: Buffer): void => (reply.equals(OK) ? dropIndexes(() => done(reply)) : done(reply))
+  const {forwarding, hasCommits} = engine.databases
+  if (hasCommits)
+    return forwarding!.transact({database: index, proto: 2}, ['DBFLUSH', flush.flushId ?? '', flush.by], end)
   takeCensus(engine, index, true, (census) => {
     if (typeof census === 'string') return done(Buffer.from(`-${census}\r\n`))
     if (census.keys === 0) return end(OK)
@@ -24,7 +30,7 @@ export function flushSpread(c: Context, flush: Flush, index: number, done: (repl
       bucketCount: census.filled.length,
       isLogged: hasCommonLog(census.logs),
     })
-    engine.databases.forwarding!.writeToEach(index, census.filled, ['DBFLUSH', flush.flushId ?? []].flat(), end)
+    forwarding!.writeToEach(index, census.filled, ['DBFLUSH', flush.flushId ?? []].flat(), end)
   })
 }
 
@@ -35,6 +41,31 @@ export function flushSpreadBucket(c: Context, flushId?: string): void {
   effects.beginFlush(bucket, flushId)
   if (otherTag(c) === undefined && keyspace.tags.receiptCount(bucket) === 0) effects.clear(bucket)
   else for (const node of spreadNodes(c)) effects.delete(bucket, node)
+  effects.endGroup()
+}
+
+/**
+ * `DBCLEAR bucket how id`, a call of a transaction. It replies with the number of keys that it has deleted. `how` is:
+ *
+ *   ALL      the keys of all databases
+ *   SPREAD   those of the spread database
+ *   LAST     the same, if no later call reads them. They need not be deleted until the commit
+ */
+export function dbclear(c: Context): void {
+  const {bucket, keyspace, effects, engine} = c
+  const {tags} = keyspace
+  if (!c.isOfBranch) return c.fail('ERR DBCLEAR is only for the transactions of nodes')
+  const isAll = c.is(2, 'ALL')
+  const count = isAll ? keyspace.visibleCount(bucket) : spreadKeysOf(engine).countIn(bucket).keys
+  c.out.integer(count)
+  if (count === 0) return
+  engine.undos.noteFlush(bucket)
+  effects.beginFlush(bucket, c.text(3) || undefined)
+  if (c.is(2, 'LAST') && count === keyspace.bucketCount(bucket)) effects.recordClear(bucket)
+  else {
+    const nodes = isAll ? tags.strangers(bucket, SPREAD_TAG).filter((node) => !tags.isReceipt(node)) : spreadNodes(c)
+    for (const node of nodes) effects.delete(bucket, node)
+  }
   effects.endGroup()
 }
 

@@ -29,7 +29,7 @@ import {loadArgument} from '../../generic/dump/load.ts'
 import {startRestore} from '../../generic/dump/restore-job.ts'
 import {EXPIRE_AT_MAX_MS} from '../../generic/expire-time.ts'
 import {dbflush, flushDatabases} from '../flush.ts'
-import {spreadNodes} from './flush.ts'
+import {dbclear, spreadNodes} from './flush.ts'
 import {dbscan} from './scan.ts'
 import {parkOrRefuse} from '../../../execution/admission/admission.ts'
 import type {Catalog} from '../../../cluster/map/catalog.ts'
@@ -230,5 +230,15 @@ export const SPREAD_COMMANDS: readonly CommandSpec[] = [
       {...text('client'), optional: true},
     ],
     run: dbflush,
+  },
+  {
+    ...SHARED,
+    name: 'dbclear',
+    arity: 4,
+    flags: ['write', 'admin', 'no_multi', 'noscript'],
+    complexity: 'O(N) where N is the number of keys in the bucket',
+    summary: "Between nodes: one bucket's share of a flush that is a transaction.",
+    args: [{name: 'bucket', type: 'integer'}, text('how'), text('id')],
+    run: dbclear,
   },
 ]

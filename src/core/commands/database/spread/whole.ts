@@ -1,6 +1,7 @@
 /**
  * DBSIZE, SCAN, KEYS, RANDOMKEY, WAIT and WAITAOF on the spread database. The client's node asks the masters, and adds
- * up their answers.
+ * up their answers. From feature level 10 on, those that must see one moment are transactions
+ * (routing/crossing/whole-plans.ts).
  */
 import {BUCKET_COUNT} from '../../../../constants.ts'
 import {ERR_NO_MASTER} from '../../../../protocol/kvbatch.ts'
@@ -15,6 +16,7 @@ import type {LateReply} from '../../../execution/waiting/waits.ts'
 /** Keys that one step of KEYS, and of RANDOMKEY, looks at. */
 const KEYS_COUNT = 4096
 const RANDOM_COUNT = 16
+const RANDOM_STEPS_MAX = 4
 
 /** Defers the reply. Writes the error and returns null if this engine cannot forward requests to masters. */
 export function deferToMasters(c: Context): LateReply | null {
@@ -23,9 +25,20 @@ export function deferToMasters(c: Context): LateReply | null {
   return null
 }
 
+/** Answers with the reply of a transaction. Returns false if the cluster has none yet. */
+function atOneMoment(
+  {engine, session}: Pick<Context, 'engine' | 'session'>,
+  args: (string | Buffer)[],
+  answer: LateReply,
+): boolean {
+  const {forwarding, hasCommits} = engine.databases
+  if (hasCommits) forwarding!.transact(session, args, (reply) => answer((out) => out.raw(reply)))
+  return hasCommits
+}
+
 export function spreadSize(c: Context): void {
   const answer = deferToMasters(c)
-  if (answer === null) return
+  if (answer === null || atOneMoment(c, ['DBSIZE'], answer)) return
   takeCensus(c.engine, c.session.database, false, (census) =>
     answer((out) => (typeof census === 'string' ? out.error(census) : out.integer(census.keys))),
   )
@@ -55,7 +68,7 @@ export function spreadScan(c: Context): void {
 /** A scan returns a key twice if its bucket moves meanwhile, so the names are gathered in a set. */
 export function spreadKeys(c: Context): void {
   const answer = deferToMasters(c)
-  if (answer === null) return
+  if (answer === null || atOneMoment(c, ['KEYS', c.copy(1)], answer)) return
   const names = new Set<string>()
   walk(c, answer, ['MATCH', c.copy(1)], {cursor: 0, count: KEYS_COUNT}, (keys, next) => {
     for (const key of keys) names.add(key.toString('latin1'))
@@ -68,15 +81,21 @@ export function spreadKeys(c: Context): void {
   })
 }
 
-/** Scans from a random position to the end, and then from the start, until it finds keys. */
+/**
+ * Scans from a random position to the end, and then from the start, until it finds keys. It can miss a key that is
+ * being renamed, so a transaction takes over if it finds none soon.
+ */
 export function spreadRandomKey(c: Context): void {
   const answer = deferToMasters(c)
   if (answer === null) return
-  const below = (count: number): number => Math.floor(c.engine.chance() * count)
+  const {engine, session} = c
+  const below = (count: number): number => Math.floor(engine.chance() * count)
   const bucket = below(BUCKET_COUNT)
-  let laps = 0
+  let [laps, steps] = [0, 0]
   const cursor = spreadCursor(bucket, below(POSITIONS), epochOf(c, bucket))
   walk(c, answer, [], {cursor, count: RANDOM_COUNT}, (keys, next) => {
+    const isSparse = keys.length === 0 && (++steps >= RANDOM_STEPS_MAX || next === 0)
+    if (isSparse && atOneMoment({engine, session}, ['RANDOMKEY'], answer)) return null
     if (keys.length === 0 && (next !== 0 || ++laps < 2)) return {cursor: next, count: RANDOM_COUNT}
     answer((out) => (keys.length === 0 ? out.null() : out.raw(keys[below(keys.length)]!)))
     return null

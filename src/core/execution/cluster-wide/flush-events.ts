@@ -9,12 +9,12 @@ import {printable} from '../../../base/monitoring/printable.ts'
 import {ownerOfKeys} from '../../../base/keys/key-owner.ts'
 import {dropIdOf} from '../../../record/flush-mark.ts'
 import {formatPosition} from '../../../record/log-position.ts'
-import {logsOf} from '../../execution/undo/logs-of.ts'
-import {servedKeys} from '../../execution/sizes/served-keys.ts'
+import {logsOf} from '../undo/logs-of.ts'
+import {servedKeys} from '../sizes/served-keys.ts'
 import {clientText, countText} from '../../cluster/events/wording.ts'
 import {DROP_CAUSE, type EventFacts} from '../../../base/monitoring/cluster-event.ts'
-import type {CommandPort, Context} from '../../execution/context.ts'
-import type {Database} from '../../execution/database/databases.ts'
+import type {CommandPort, Context} from '../context.ts'
+import type {Database} from '../database/databases.ts'
 import type {Upkeep} from '../../storage/search/upkeep.ts'
 
 const NAME_CHARS_MAX = 200
@@ -45,8 +45,15 @@ export function reportFlush({effects, keyspace, engine}: Context, flush: Flush, 
   }
 }
 
-export function reportDatabase(engine: CommandPort, database: number, keys: number, facts: Partial<EventFacts>): void {
-  report(engine, {text: `Database ${database} was flushed: ${countText(keys, 'key')}`, database, ...facts})
+/** `database` is null for a FLUSHALL that has emptied all databases at once. */
+export function reportDatabase(
+  engine: CommandPort,
+  database: number | null,
+  keys: number,
+  facts: Partial<EventFacts>,
+): void {
+  const what = database === null ? 'All databases were' : `Database ${database} was`
+  report(engine, {text: `${what} flushed: ${countText(keys, 'key')}`, ...(database !== null && {database}), ...facts})
 }
 
 /** Call it before the buckets of this master are emptied, except for the databases with the `kept` tags. */
