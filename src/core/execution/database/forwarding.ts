@@ -56,7 +56,7 @@ export interface Forwarding {
    * CLUSTERDOWN. In the spread database `bucket` selects the master; the default is the bucket of the command's key.
    */
   ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void, bucket?: number): void
-  /** Like `ask`, for a command that runs as a transaction over several buckets. The reply has the session's protocol. */
+  /** Like `ask`, for a command that runs as a transaction over several buckets. The reply has that protocol. */
   transact(
     client: Pick<Session, 'database' | 'proto'>,
     args: readonly (string | Buffer)[],

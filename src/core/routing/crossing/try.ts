@@ -46,7 +46,7 @@ const TICKETS = new WeakMap<Carrier, number>()
 export interface TryOptions {
   readonly home: Home
   readonly since: number
-  /** The time that all calls see, in Unix ms. With 0 the masters' clocks decide, after the rounds that have no calls. */
+  /** The time that all calls see, in Unix ms. With 0 the masters' clocks decide, after the rounds without calls. */
   readonly now: number
   readonly database: number
   /** The session's state for its masters, and whether the transaction leaves that as it is. */
