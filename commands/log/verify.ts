@@ -14,8 +14,8 @@ export default class LogVerify extends BaseCommand {
     missing changes (epoch.seq, by bucket). It then counts the buckets that --load would restore from all the paths
     together. It changes nothing, and works on a running log.
 
-    Exits 0 if all buckets can be restored, 3 if a log is damaged or buckets are missing, and 1 if a path cannot be
-    read or a backup or savefile is damaged.
+    Exits 0 if all buckets can be restored, 3 if a log is damaged, buckets are missing or savefiles are of different
+    moments, and 1 if a path cannot be read or a backup or savefile is damaged.
   `
   static override examples = [
     '<%= config.bin %> log verify /var/lib/kv-log',

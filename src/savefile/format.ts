@@ -30,6 +30,8 @@
  * bucket without a CLEAR was lost or belonged to another node, and its content is unknown. Files of an older kv lack
  * that flag, and count as the content of all buckets.
  *
+ * The last record may be a mark (record/save-mark.ts), which a reader need not know.
+ *
  * This version writes format 6, and reads all formats. Each adds something to the one before it:
  *
  *   2   records of parts (record/op.ts)

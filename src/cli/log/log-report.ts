@@ -5,6 +5,7 @@ import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {shortRanges} from '../../tools/text/ranges.ts'
+import {SEVERAL_SAVES} from '../../datalog/rebuild/sources.ts'
 import type {SegmentInfo} from '../../datalog/reader/log-list.ts'
 import type {LogFinding, LogReport} from '../../datalog/reader/log-verify.ts'
 import type {SourcesReport} from '../../datalog/rebuild/verify-sources.ts'
@@ -67,7 +68,8 @@ export function totalsLine(totals: ReturnType<typeof totalsOf>): string {
 }
 
 /** The report of `kv log verify`, as lines for a person. */
-export function reportLines({sources, missing, unfinished, stale = []}: SourcesReport, style: ChalkInstance): string {
+export function reportLines(report: SourcesReport, style: ChalkInstance): string {
+  const {sources, missing, unfinished, isOfSeveralSaves, stale = []} = report
   const isComplete = missing.length === 0
   const lines = sources.map(({path, kind, log, buckets, lastTime}) => {
     const text = log
@@ -87,7 +89,8 @@ export function reportLines({sources, missing, unfinished, stale = []}: SourcesR
         `For ${formatCount(stale.length)} of them there is a stale copy, which --load takes with --accept-loss.`,
       )
   }
-  if (unfinished.length > 0)
+  if (isOfSeveralSaves) lines.push(style.red(SEVERAL_SAVES))
+  else if (unfinished.length > 0)
     lines.push(
       `${counted(unfinished.length, 'bucket')} would be older than the rest: newer snapshots were not finished.`,
     )
@@ -95,13 +98,17 @@ export function reportLines({sources, missing, unfinished, stale = []}: SourcesR
 }
 
 /** The same for `--json`. The totals and findings are those of all logs. */
-export function reportJson({sources, missing}: SourcesReport): {readonly ok: boolean} & Record<string, unknown> {
+export function reportJson({
+  sources,
+  missing,
+  isOfSeveralSaves,
+}: SourcesReport): {readonly ok: boolean} & Record<string, unknown> {
   const logs = sources.flatMap(({log}) => log ?? [])
   const sum = (of: (log: LogReport) => number): number => logs.reduce((total, log) => total + of(log), 0)
   const names = ['segments', 'bytes', 'blocks', 'records', 'imageRecords', 'images', 'gaps'] as const
   const findingCount = sum((log) => log.findingCount)
   return {
-    ok: findingCount === 0 && missing.length === 0,
+    ok: findingCount === 0 && missing.length === 0 && !isOfSeveralSaves,
     findings: logs.flatMap(({findings}) => findings),
     findingCount,
     torn: logs.find(({torn}) => torn !== null)?.torn ?? null,

@@ -16,13 +16,12 @@ import {nodeContext, type NodeProcedure} from '../execution/cluster-wide/whole-c
 import type {CommandPort} from '../execution/context.ts'
 import {ASK_INDEX_READINESS} from '../execution/search/search.ts'
 import {USE_CURSOR} from './search/cursor-command.ts'
-import {BEGIN_SAVES} from '../execution/backup/saves.ts'
+import {SAVE_PROCEDURES} from '../execution/backup/saves.ts'
 import {SAVE_STEP} from '../execution/backup/save-round.ts'
 
 const ALL: readonly NodeProcedure<never, unknown>[] = [
   ...ACL_LOG_PROCEDURES,
   ASK_INDEX_READINESS,
-  BEGIN_SAVES,
   ...BUSY_PROCEDURES,
   ...CLIENT_PROCEDURES,
   ...CONFIG_PROCEDURES,
@@ -33,6 +32,7 @@ const ALL: readonly NodeProcedure<never, unknown>[] = [
   PUT_BACK,
   REPORT_REPLICAS,
   REPORT_SIZES,
+  ...SAVE_PROCEDURES,
   SAVE_STEP,
   SET_EXPORT_PASSWORD,
   ...STATS_PROCEDURES,

@@ -200,6 +200,10 @@ export interface SaveEnding {
   readonly takesNewBuckets: boolean
   /** Asked again and again, whenever the file has all buckets. With true, the file ends at this moment. */
   isDue(): boolean
+  /** Known from then on. The files of one moment have the same one (record/save-mark.ts). */
+  readonly saveId: string
+  /** Reports what has come of the file. `done` gets the reason if the other masters' files do not go with it. */
+  settle(error: string | null, done: (problem: string | null) => void): void
 }
 
 /** The node's files. Each function returns an error text if it cannot begin; otherwise it calls `done` later, once. */

@@ -7,6 +7,7 @@ import {RecordCursor} from '../../record/codec.ts'
 import {readSavefile} from '../../savefile/savefile.ts'
 import {PartitionFiles} from './partition-files.ts'
 import {Rebuilt, type Origin, type RebuildOptions, type RebuildSummary} from './rebuild.ts'
+import {saveIdIn} from '../../record/save-mark.ts'
 
 export type FileKind = 'savefile' | 'backup'
 
@@ -52,11 +53,13 @@ async function scan(
   const seq = new Float64Array(BUCKET_COUNT)
   let records = 0
   let applied = 0
+  let saveId: string | undefined
   const {time, listsBuckets, catalog} = await read(async (cursor, share) => {
     if (share !== undefined) onProgress?.(share)
     if (signal?.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted while the file was read.')
     for (; cursor.next(); records++) {
       const {bucket} = cursor
+      saveId = saveIdIn(cursor)
       if (buckets?.has(bucket) === false) continue
       applied++
       epoch[bucket] = cursor.epoch
@@ -68,7 +71,7 @@ async function scan(
   // Each node saves its own buckets. One that moved away during the save ends with a CLEAR in epoch 0.
   const known = bucketsWhere((bucket) => buckets?.has(bucket) !== false && (!listsBuckets || epoch[bucket] !== 0))
   const none = {unknown: [], unfinished: [], gaps: [], damages: 0, end: null}
-  return {summary: {...none, known, records, applied, lastTime: time}, origin: {epoch, seq, catalog}}
+  return {summary: {...none, known, records, applied, lastTime: time}, origin: {epoch, seq, catalog, saveId}}
 }
 
 /** Checks every byte of the file. Errors: E_SAVEFILE, E_BACKUP. */

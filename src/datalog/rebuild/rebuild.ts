@@ -74,6 +74,8 @@ export interface Origin {
   readonly seq: Float64Array
   /** Undefined: there are no functions, scripts or users, and nothing is known of a password. */
   readonly catalog: RecordedCatalog | undefined
+  /** From the mark of a savefile (record/save-mark.ts). */
+  readonly saveId?: string | undefined
 }
 
 /** Rebuilt content: `load` brings one partition after the other into memory. `close` it in the end. */

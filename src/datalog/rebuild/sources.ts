@@ -7,13 +7,17 @@ import type {Rebuilt} from './rebuild.ts'
 import type {Survey} from './rebuild-file.ts'
 
 export const NO_SOURCE = -1
+export const SEVERAL_SAVES =
+  'These savefiles are of different moments, so together they may have half of a transaction.'
 
 export interface Choice {
   /** For each bucket the index of the source with its newest copy, or NO_SOURCE. */
   readonly sourceOf: Int16Array
   readonly missing: readonly number[]
-  /** Buckets whose newest copy is older than the end of its log. */
+  /** Buckets whose newest copy is older than the end of its log, or is in a savefile of an earlier save. */
   readonly unfinished: readonly number[]
+  /** True if savefiles of different moments are needed, which together may have half of a transaction. */
+  readonly isOfSeveralSaves: boolean
   /** The index of the source whose functions and users are the newest. */
   readonly newest: number
 }
@@ -65,9 +69,15 @@ export function chooseNewest(surveys: readonly Survey[]): Choice {
       if (lead > 0) sourceOf[bucket] = index
     }
   })
-  const unfinished = surveys.flatMap(({summary}, index) => summary.unfinished.filter((one) => sourceOf[one] === index))
+  const saves = surveys.filter(({origin}, index) => origin.saveId !== undefined && sourceOf.includes(index))
+  const last = saves.toSorted((a, b) => a.summary.lastTime - b.summary.lastTime).at(-1)
+  const earlier = saves.filter(({origin}) => origin.saveId !== last!.origin.saveId)
+  const unfinished = surveys.flatMap((survey, index) =>
+    survey.summary[earlier.includes(survey) ? 'known' : 'unfinished'].filter((one) => sourceOf[one] === index),
+  )
   const newest = surveys.reduce((best, survey, index) => (isNewer(survey, surveys[best]!) ? index : best), 0)
-  return {sourceOf, missing: bucketsWhere((bucket) => sourceOf[bucket] === NO_SOURCE), unfinished, newest}
+  const missing = bucketsWhere((bucket) => sourceOf[bucket] === NO_SOURCE)
+  return {sourceOf, missing, unfinished, isOfSeveralSaves: earlier.length > 0, newest}
 }
 
 /** Clocks decide only where versions cannot: a node that restarted alone has a late entry and an old catalog. */

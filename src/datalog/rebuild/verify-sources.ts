@@ -15,7 +15,7 @@ export interface SourceReport {
   readonly lastTime: number
 }
 
-export interface SourcesReport extends Pick<Choice, 'missing' | 'unfinished'> {
+export interface SourcesReport extends Pick<Choice, 'missing' | 'unfinished' | 'isOfSeveralSaves'> {
   readonly sources: readonly SourceReport[]
   /** The missing buckets of which there is a stale copy. */
   readonly stale?: readonly number[]
@@ -49,6 +49,6 @@ async function survey(sources: readonly Content[], logs: ReadonlyMap<string, Log
     surveys.push(found)
     reports.push({path, kind, log: logs.get(path) ?? null, buckets: known.length, lastTime})
   }
-  const {missing, unfinished} = chooseNewest(surveys)
-  return {sources: reports, missing, unfinished, stale: staleAmong(sources, missing)}
+  const {missing, unfinished, isOfSeveralSaves} = chooseNewest(surveys)
+  return {sources: reports, missing, unfinished, isOfSeveralSaves, stale: staleAmong(sources, missing)}
 }

@@ -11,7 +11,7 @@ import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isReceipt} from '../../record/receipt.ts'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
-import {joinSources, staleAmong, withSources, type Choice} from '../../datalog/rebuild/sources.ts'
+import {joinSources, staleAmong, withSources, type Choice, SEVERAL_SAVES} from '../../datalog/rebuild/sources.ts'
 import {KvError} from '../../errors.ts'
 import {isRedisPath} from '../../redis-files/locate.ts'
 import {savefileExists} from '../../savefile/savefile.ts'
@@ -129,7 +129,7 @@ export function requireFit({eviction, keyspace}: Engine, what: string, hint: str
 
 function warnOfAge(log: NodeLog, {unfinished}: Choice, isOneOlderLog: boolean): void {
   if (unfinished.length > 0) {
-    const words = 'newer snapshots of these buckets were never finished: they are older than the rest'
+    const words = 'these buckets are older than the rest, as --accept-loss allows'
     log.warn({unfinished: unfinished.length, buckets: formatBuckets(unfinished)}, words)
   }
   if (!isOneOlderLog) return
@@ -138,7 +138,9 @@ function warnOfAge(log: NodeLog, {unfinished}: Choice, isOneOlderLog: boolean): 
   log.warn({}, `${why}; name the data dirs of all nodes with --load to get the newest`)
 }
 
-function refuseOld(path: string, {unfinished}: Choice): void {
+function refuseOld(path: string, {unfinished, isOfSeveralSaves}: Choice): void {
+  if (isOfSeveralSaves)
+    throw new KvError('E_USAGE', SEVERAL_SAVES, 'Name the files of one save. To start with these, add --accept-loss.')
   if (unfinished.length === 0) return
   throw new KvError(
     'E_USAGE',

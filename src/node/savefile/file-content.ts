@@ -10,6 +10,7 @@ import {KvError} from '../../errors.ts'
 import {RecordWriter} from '../../record/codec.ts'
 import {SavedBuckets} from './kept-savefiles.ts'
 import {LaterChanges} from './later-changes.ts'
+import {saveMark} from '../../record/save-mark.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {SaveEnding} from '../../core/execution/host.ts'
 import type {SavefileWriter} from '../../savefile/savefile.ts'
@@ -59,6 +60,7 @@ export class FileContent implements Disposable {
     }
     this.#later.moveTo(this.#writer)
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.#later.isCurrent(bucket)) this.#count(bucket)
+    if (ending !== undefined) this.#mark(ending.saveId)
     await this.#append(0)
     return this.#counts.reduce((sum, keys) => sum + keys)
   }
@@ -90,6 +92,15 @@ export class FileContent implements Disposable {
       if (this.#writer.pendingBytes > APPEND_BYTES) await this.#drain(APPEND_BYTES)
     }
     return hasAdded
+  }
+
+  /** The mark repeats the position that the file has reached in its bucket. */
+  #mark(saveId: string): void {
+    const {effects} = this.#engine
+    const bucket = this.#counts.findIndex((_, one) => this.#later.isCurrent(one))
+    if (bucket < 0) return
+    const position = {epoch: effects.epoch[bucket]!, seq: effects.settledSeq(bucket), time: effects.time}
+    this.#writer.write(Object.assign(saveMark(saveId, bucket), position))
   }
 
   #count(bucket: number): void {

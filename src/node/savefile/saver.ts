@@ -16,6 +16,7 @@ import {Replay} from '../../core/storage/changes/replay.ts'
 import {nameOfKept, KeptSavefiles, SavedBuckets} from './kept-savefiles.ts'
 import {loadSavefile, markUsed, SavefileWriter, savefileExists} from '../../savefile/savefile.ts'
 import {FileContent, RECORDS_PER_TURN, type ContentOptions} from './file-content.ts'
+import {KvError} from '../../errors.ts'
 import type {NodeId} from '../../base/brand.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {SaveEnding} from '../../core/execution/host.ts'
@@ -112,17 +113,23 @@ export class Saver {
       }
       this.isDone = isOfStop
       this.isForReturn = isOfStop && kind === 'snapshot'
-      this.#changesAtSave = changes
-      this.lastSaveAt = Date.now()
-      this.lastSaveOk = true
     } catch (error) {
-      this.lastSaveOk = false
+      this.lastSaveOk = this.isSaving = false
+      ending?.settle((error as Error).message, () => undefined)
       if (!this.#isCancelled)
         this.#engine.events.reportDisk(`failed to save: ${(error as Error).message}`, 'save-failed')
       throw error
-    } finally {
-      this.isSaving = false
     }
+    const problem = ending === undefined ? null : await new Promise<string | null>((done) => ending.settle(null, done))
+    this.isSaving = false
+    this.lastSaveOk = problem === null
+    if (problem !== null)
+      throw new KvError(
+        'E_SAVEFILE',
+        `this node has written its savefile, but ${problem}. Save again when kv cluster check exits 0`,
+      )
+    this.#changesAtSave = changes
+    this.lastSaveAt = Date.now()
   }
 
   #metaOf(kind: SavefileKind, isOfStop: boolean): SavefileMeta {

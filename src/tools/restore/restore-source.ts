@@ -8,7 +8,7 @@ import {tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG, tagOfDatabase} from '../../base/spread.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {formatPosition} from '../../record/log-position.ts'
-import {joinSources, withSources} from '../../datalog/rebuild/sources.ts'
+import {joinSources, withSources, SEVERAL_SAVES} from '../../datalog/rebuild/sources.ts'
 import {rebuildDatabase} from '../replay/database.ts'
 import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
@@ -103,6 +103,8 @@ async function readAll(contents: readonly Content[], choice: SourceChoice, all: 
   if (database !== undefined && catalog?.spread?.phase === 'moving') requireSettled(catalog)
   if (tag !== undefined) requireOfDatabase(choice, tag)
   const isWanted = (bucket: number): boolean => tag === undefined || tag === SPREAD_TAG || bucket === tagBucket(tag)
+  if (chosen.isOfSeveralSaves && !choice.acceptsLoss && (tag ?? SPREAD_TAG) === SPREAD_TAG)
+    throw new KvError('E_USAGE', SEVERAL_SAVES, 'Name the files of one save. To restore these, add --accept-loss.')
   const remarks = lossRemarks(missing.filter(isWanted), unfinished.filter(isWanted), choice)
   const lastTime = Math.max(...all.map(({summary}) => summary.lastTime))
   const identity = [clusterId, kind === 'log' ? kind : lastTime, database, until, before && nameOf(before)]

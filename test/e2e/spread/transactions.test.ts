@@ -3,6 +3,7 @@
  *
  * @module-tag release
  */
+import {mkdirSync, renameSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {pipeline, ProxyProcess} from '../../proxy/proxy-process.ts'
@@ -120,6 +121,28 @@ test('the savefiles that are written during transfers have whole ones', LONG, as
   await bank.close()
   await expectLoadsWhole(...files)
 })
+
+test(
+  'a save that fails on one master fails on all, and its files do not load as if they were whole',
+  LONG,
+  async () => {
+    const trial = await Trial.start({spread: 0})
+    const {nodes} = trial.cluster
+    const files = nodes.map(({options}) => join(options.dataDir!, 'dump.save'))
+    const failing = files[1]!
+    await trial.send('SAVE')
+    expect(await trial.send('INFO persistence')).toContain('rdb_changes_since_last_save:0')
+    renameSync(failing, `${failing}.old`)
+    mkdirSync(failing)
+    await expect(trial.send('SAVE')).rejects.toThrow(/has not written its own/)
+    for (const {port} of nodes)
+      await waitFor('it shows', async () => (await callOnce(port, 'INFO', 'persistence')).includes('bgsave_status:err'))
+    files[1] = `${failing}.old`
+    expect(await trial.run('log', 'verify', ...files)).toMatchObject({exit: 3})
+    expect((await trial.run('restore', ...files)).stderr).toContain('different moments')
+    await expect(Trial.start({load: files}, 1)).rejects.toThrow(/different moments/)
+  },
+)
 
 test('a node saves although another master is frozen', LONG, async () => {
   const {nodes} = (await Trial.start({spread: 0})).cluster

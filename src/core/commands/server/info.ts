@@ -75,7 +75,10 @@ function persistence(c: Context, facts: HostFacts): readonly Field[] {
     ['loading', c.engine.isLoading || isWaiting(c.engine) ? 1 : 0],
     ['async_loading', 0],
     ...loadingFields(c, facts),
-    ['rdb_changes_since_last_save', facts.saveFile === '' ? c.effects.changes : facts.changesSinceSave],
+    [
+      'rdb_changes_since_last_save',
+      facts.saveFile === '' && facts.saves === 0 ? c.effects.changes : facts.changesSinceSave,
+    ],
     ['rdb_bgsave_in_progress', facts.isSaving ? 1 : 0],
     ['rdb_last_save_time', facts.lastSaveAt],
     ['rdb_last_bgsave_status', facts.lastSaveOk ? 'ok' : 'err'],

@@ -58,6 +58,10 @@ export class Backups {
     pause.forBackup(true)
   }
 
+  isPausedBy(session: Session): boolean {
+    return this.#pauses.has(session)
+  }
+
   /**
    * Ends the session's write pause. Returns true if the pause had not timed out, and the catalog did not change during
    * it.

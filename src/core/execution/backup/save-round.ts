@@ -1,9 +1,9 @@
 /**
- * Makes the savefiles of all masters end at one moment (saves.ts). Each step is repeated until all are ready:
+ * Makes the savefiles of all masters end at one moment (saves.ts). The first two steps repeat until all are ready:
  *
  *   open    each writes its buckets, and then the changes that they get
  *   pause   each pauses its writes, and waits until none of its buckets is prepared for a transaction
- *   end     each ends its file, and lets the writes go on
+ *   end     each ends its file, and lets the writes go on. With `break`, the pause has not brought one moment
  */
 import type {EventLoop} from '../../../tunnel/event-loop.ts'
 import type {Member} from '../../cluster/map/member.ts'
@@ -13,31 +13,34 @@ import type {PeerCalls, Procedure} from '../../cluster/peer/calls.ts'
 export const SAVE_PAUSE_MS = 1000
 const POLL_MS = {open: 25, pause: 2}
 
-export type SaveStep = 'open' | 'pause' | 'end'
+export interface SaveStep {
+  /** 16 hex digits. */
+  readonly round: string
+  readonly kind: 'open' | 'pause' | 'end' | 'break'
+  /** The ids of the masters that take part. */
+  readonly nodes: readonly string[]
+}
 
 /**
  *   none      no save is under way
  *   writing   the file does not have all buckets yet
  *   waiting   it has, and follows their changes
  *   still     nothing changes any more
- *   closing   it has ended, and goes to the disk
+ *   ending    it may end
+ *   closing   it has ended. It goes to the disk, and so do the files of the others
  */
-export type SaveState = 'none' | 'writing' | 'waiting' | 'still' | 'closing'
-
-interface Report {
-  readonly state: SaveState
-  readonly error: string | null
-}
+export type SaveState = 'none' | 'writing' | 'waiting' | 'still' | 'ending' | 'closing'
 
 export interface RoundEngine {
+  readonly nodeId: string
   readonly calls: PeerCalls
-  readonly saves: {take(round: string, step: SaveStep): Report}
+  readonly saves: {readonly otherMasters: Member[]; take(step: SaveStep): SaveState}
 }
 
-export const SAVE_STEP: Procedure<{readonly engine: RoundEngine}, [round: string, step: SaveStep], Report> = {
+export const SAVE_STEP: Procedure<{readonly engine: RoundEngine}, SaveStep, SaveState> = {
   name: 'save-step',
   isRepeatable: true,
-  run: ({engine}, [round, step], answer) => answer(engine.saves.take(round, step)),
+  run: ({engine}, step, answer) => answer(engine.saves.take(step)),
 }
 
 export class SaveRound {
@@ -45,30 +48,31 @@ export class SaveRound {
   readonly #engine: RoundEngine
   readonly #loop: EventLoop
   readonly #id: string
-  readonly #peers: readonly Member[]
+  #peers: readonly Member[] = []
   /** Monotonic ms. */
   #pausedAt = Infinity
 
-  constructor(engine: RoundEngine, loop: EventLoop, id: string, peers: readonly Member[]) {
+  constructor(engine: RoundEngine, loop: EventLoop, id: string) {
     this.#engine = engine
     this.#loop = loop
     this.#id = id
-    this.#peers = peers
     this.#take('open')
   }
 
-  #take(step: SaveStep): void {
-    const {calls, saves} = this.#engine
+  #take(kind: SaveStep['kind']): void {
+    const {calls, saves, nodeId} = this.#engine
     const loop = this.#loop
-    const own = saves.take(this.#id, step)
-    calls.call(this.#peers, SAVE_STEP, [this.#id, step], ({results}) => {
-      const isAny = (...states: SaveState[]): boolean => [own, ...results].some(({state}) => states.includes(state))
-      if (step === 'end') return void (this.isOver = true)
-      const isEarly = step === 'open' ? isAny('writing', 'closing') : isAny('waiting')
-      if (isEarly && loop.now() - this.#pausedAt < SAVE_PAUSE_MS)
-        return loop.after(POLL_MS[step], () => this.#take(step))
-      this.#pausedAt = loop.now()
-      this.#take(step === 'open' ? 'pause' : 'end')
+    if (kind === 'open') this.#peers = saves.otherMasters
+    const step = {round: this.#id, kind, nodes: [nodeId, ...this.#peers.map(({id}) => id)]}
+    const own = saves.take(step)
+    calls.call(this.#peers, SAVE_STEP, step, ({results}) => {
+      if (kind === 'end' || kind === 'break') return void (this.isOver = true)
+      const early: SaveState[] = kind === 'open' ? ['writing', 'still', 'ending', 'closing'] : ['waiting']
+      if (![own, ...results].some((state) => early.includes(state))) {
+        this.#pausedAt = loop.now()
+        this.#take(kind === 'open' ? 'pause' : 'end')
+      } else if (loop.now() - this.#pausedAt > SAVE_PAUSE_MS) this.#take('break')
+      else loop.after(POLL_MS[kind], () => this.#take(kind))
     })
   }
 }
