@@ -50,8 +50,12 @@ test('a RENAME of 500 MB into another bucket is refused, and the key stays', asy
 test('an endless script that holds buckets of every node can be killed, and other buckets go on', async () => {
   const [runner, other] = [await proxy.client(), await proxy.client()]
   const script = "for _, key in ipairs(ARGV) do redis.call('SET', key, 'new') end while true do end"
+  await pipeline(other, 'FT.CREATE index PREFIX 1 doc: SCHEMA name TAG', 'SELECT 1', 'SET kept 1', 'SELECT 0')
   const ended = pipeline(runner, ['EVAL', script, 0, ...KEYS]).catch((error: Error) => error.message)
   await waitFor('its keys are busy', async () => (await other.call('GET', KEYS.at(-1)!)).startsWith('-BUSY'))
+  for (const words of [['FLUSHALL'], ['DBSIZE'], ['FT.SEARCH', 'index', '*']])
+    expect(await other.call(...words)).toMatch(/^-BUSY/)
+  expect(await pipeline(await proxy.client('SELECT 1'), 'GET kept')).toEqual(['1'])
   expect(await pipeline(other, 'MSET free:1 a free:2 b', 'DEL free:1 free:2', 'SCRIPT KILL')).toEqual(['OK', '2', 'OK'])
   expect(await ended).toMatch(/killed/i)
 })

@@ -15,6 +15,7 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import type {Database} from '../../execution/database/databases.ts'
 import {indexDropper} from '../../execution/cluster-wide/index-catalog.ts'
+import {isErrorReply} from '../../../resp/reply-elements.ts'
 
 /** Recording this many bytes of a value costs about as much as deleting a key. */
 const BYTES_PER_KEY = 64
@@ -71,10 +72,19 @@ export function flushAll(c: Context): void {
   const take = (reply: Buffer): void => {
     if (replies.push(reply) === all.length) answer((out) => replyOfAll(out, replies))
   }
-  for (const index of databases.indexes) {
-    if (databases.of(index).isSpread) flushSpread(c, flush, index, take)
-    else databases.forwarding.ask(index, flush.flushId ? ['DBFLUSH', flush.flushId, flush.by] : ['FLUSHDB'], take)
+  const {forwarding} = databases
+  const spread = all.findIndex(({isSpread}) => isSpread)
+  const flushOrdinary = (): void => {
+    const words = flush.flushId ? ['DBFLUSH', flush.flushId, flush.by] : ['FLUSHDB']
+    for (const index of all.keys()) if (index !== spread) forwarding.ask(index, words, take)
   }
+  if (spread < 0) return flushOrdinary()
+  // It goes first because it needs all buckets. So if any of them is busy or lost, nothing is emptied.
+  flushSpread(c, flush, spread, (reply) => {
+    if (isErrorReply(reply)) return answer((out) => out.raw(reply))
+    take(reply)
+    flushOrdinary()
+  })
 }
 
 function replyOfAll(out: ReplyWriter, replies: readonly Buffer[]): void {

@@ -151,7 +151,10 @@ export function dbsearch(c: Context): void {
   if (session.entryNode === '') return c.fail('ERR DBSEARCH is only for the nodes of the cluster')
   const [id, ranges, ...words] = wordsOfRequest(c)
   const upkeep = engine.search.indexes.all.find((one) => one.id === id)
-  if (!upkeep || !coverageOf(engine, upkeep, ranges!).mask.includes(1)) return c.out.error(ERR_NO_MASTER)
+  if (!upkeep) return c.out.error(ERR_NO_MASTER)
+  const {mask, left} = coverageOf(engine, upkeep, ranges!)
+  const refusal = left.map((bucket) => engine.parking.holderOf(bucket)?.refusal).find(Boolean)
+  if (refusal || !mask.includes(1)) return c.out.error(refusal ?? ERR_NO_MASTER)
   const mayWait = !session.inTransaction
   // In a transaction the request comes with its client's protocol.
   c.out.proto = 2

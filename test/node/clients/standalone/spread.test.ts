@@ -5,33 +5,16 @@
  */
 import {hash} from 'node:crypto'
 import {afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test} from 'vitest'
-import {keyBucket} from '../../../../src/base/crc16.ts'
-import {tagBucket} from '../../../../src/base/database-tag.ts'
 import * as rules from '../../../../src/protocol/spread-rules.ts'
 import {DatabaseNodes} from '../../../support/database-nodes.ts'
-import {plainReply, type PlainReply} from '../../../support/plain-reply.ts'
 import {waitFor} from '../../../support/wait.ts'
-import {connectTo, pipeline} from '../../live-node.ts'
+import {connectTo} from '../../live-node.ts'
 import type {RunningNode} from '../../../../src/node/options.ts'
 import {callOnce, type Arg, type RawConnection} from '../../../support/raw-connection.ts'
-
-type Line = string | readonly Arg[]
+import {NAMES, NEIGHBOUR, send, untilHeard, type Line, scanAll} from './spread-support.ts'
 
 const cluster = new DatabaseNodes()
-const NAMES = Array.from({length: 300}, (_, i) => `key:${i}`)
-/** A name without a tag in the bucket of database 1. */
-const NEIGHBOUR = Array.from({length: 100_000}, (_, i) => `n${i}`).find(
-  (name) => keyBucket(Buffer.from(name), 0, name.length) === tagBucket(1),
-)!
 let client: RawConnection
-
-const textOf = (reply: PlainReply): unknown =>
-  reply instanceof Error ? reply.message : Array.isArray(reply) ? reply.map(textOf) : reply
-
-async function send(connection: RawConnection, ...lines: Line[]): Promise<unknown[]> {
-  const requests = lines.map((line) => (typeof line === 'string' ? line.split(' ') : line))
-  return (await pipeline(connection, requests)).map((raw) => textOf(plainReply(raw)))
-}
 
 const call = async (line: Line, connection = client): Promise<unknown> => (await send(connection, line))[0]
 const fill = (): Promise<unknown> => call(['MSET', ...NAMES.flatMap((name) => [name, name])])
@@ -40,25 +23,6 @@ async function open(node: number, ...setup: Line[]): Promise<RawConnection> {
   const connection = await connectTo(cluster.nodes[node]!.standalone!.port)
   await send(connection, ...setup)
   return connection
-}
-
-async function scanAll(from = '0', ...options: Arg[]): Promise<string[]> {
-  const names: string[] = []
-  let cursor = from
-  do {
-    const [next, keys] = (await call(['SCAN', cursor, ...options])) as [string, string[]]
-    names.push(...keys)
-    cursor = next
-    expect(Number.isSafeInteger(Number(cursor))).toBe(true)
-  } while (cursor !== '0')
-  return names.sort()
-}
-
-/** Reads pushes until they have named all of these. */
-async function untilHeard(connection: RawConnection, names: readonly string[]): Promise<string> {
-  let heard = ''
-  while (!names.every((name) => heard.includes(name))) heard += (await connection.reply()).toString()
-  return heard
 }
 
 beforeAll(() => cluster.start(3, {spread: 0}), 60_000)
@@ -170,8 +134,8 @@ describe('the whole database', () => {
   test('DBSIZE, KEYS, SCAN, RANDOMKEY and INFO cover all nodes, and no other database', async () => {
     expect(await call('DBSIZE')).toBe('301')
     expect(((await call('KEYS *')) as string[]).sort()).toEqual(all)
-    expect(await scanAll()).toEqual(all)
-    expect(await scanAll('0', 'MATCH', 'key:29?', 'TYPE', 'string')).toEqual(NAMES.slice(290))
+    expect(await scanAll(client)).toEqual(all)
+    expect(await scanAll(client, '0', 'MATCH', 'key:29?', 'TYPE', 'string')).toEqual(NAMES.slice(290))
     const drawn = new Set(await send(client, ...new Array<string>(30).fill('RANDOMKEY')))
     expect(drawn.size).toBeGreaterThan(10)
     expect(all).toEqual(expect.arrayContaining([...drawn]))
@@ -180,7 +144,7 @@ describe('the whole database', () => {
 
   test('a cursor of another kind starts again, and one that is no number is refused', async () => {
     expect(await call('SCAN 0 MATCH key:7 COUNT 1000')).toEqual(['0', ['key:7']])
-    expect(await scanAll('123456789')).toEqual(all)
+    expect(await scanAll(client, '123456789')).toEqual(all)
     expect(await call('SCAN nope')).toBe('ERR invalid cursor')
   })
 
