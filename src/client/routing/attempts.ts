@@ -11,7 +11,8 @@ import {formatAddress} from '../../base/address.ts'
 import {RetrySessions} from '../../protocol/retry-sessions.ts'
 import {mayHaveWritten, type Command} from '../commands/command.ts'
 import {ClientError, ReplyError} from '../errors.ts'
-import {SentBatch, type AttemptFlags, type BatchContent} from './sent-batch.ts'
+import {SentBatch, type StampedContent} from './sent-batch.ts'
+import type {AttemptFlags} from '../../protocol/batch-state.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Topology} from './topology.ts'
@@ -50,7 +51,7 @@ export class Sender {
     }
   }
 
-  begin(batch: SentBatch, content: BatchContent, nowMs: number): void {
+  begin(batch: SentBatch, content: StampedContent, nowMs: number): void {
     const company = this.#company
     if (company === undefined) return batch.begin(content, nowMs)
     if (company.count++ % SESSION_BUCKETS_MAX === 0) company.first = undefined
@@ -121,7 +122,7 @@ export class Attempts {
     this.#sendHeader(connection, content, performance.now(), flags)
   }
 
-  #sendHeader(connection: Connection, content: BatchContent, nowMs: number, flags?: AttemptFlags): void {
+  #sendHeader(connection: Connection, content: StampedContent, nowMs: number, flags?: AttemptFlags): void {
     if (!this.isInDoubt) this.#sender.begin(this.#batch, content, nowMs)
     this.#isSetBack = this.#hasProgressed = false
     connection.announce(this.#batch.header(nowMs, flags))

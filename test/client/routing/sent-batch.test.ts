@@ -1,11 +1,12 @@
 /** The numbers that a sender keeps for its batch, as its headers show them. */
 import {expect, test} from 'vitest'
-import {SentBatch, type AttemptFlags, type BatchContent} from '../../../src/client/routing/sent-batch.ts'
+import {SentBatch, type StampedContent} from '../../../src/client/routing/sent-batch.ts'
+import type {AttemptFlags} from '../../../src/protocol/batch-state.ts'
 import {RECEIPT_MS} from '../../../src/constants.ts'
 import {BATCH_HEADER_BYTES, BatchHeader} from '../../../src/protocol/batch-header.ts'
 import {RetrySessions} from '../../../src/protocol/retry-sessions.ts'
 
-const CONTENT: BatchContent = {count: 4, writeCount: 3, stamp: 10, tag: 2}
+const CONTENT: StampedContent = {count: 4, writeCount: 3, stamp: 10, tag: 2}
 
 function begun(content = CONTENT, sessions = new RetrySessions('0123456789abcdef', 'outside')): SentBatch {
   const batch = new SentBatch(sessions)
@@ -81,7 +82,7 @@ test('batches beside each other share a session, which is free when both are ans
   other.begin(CONTENT, 0, one)
   const {session} = headerOf(one)
   expect(headerOf(other)).toMatchObject({session, batch: 1, attempt: 1})
-  expect([headerOf(one).attempt, headerOf(other).attempt]).toEqual([2, 3])
+  expect([one, one, other, other].map((batch) => headerOf(batch).attempt)).toEqual([2, 3, 3, 4])
   one.answered(4)
   expect(sessions.borrow().id).not.toBe(session)
   other.answered(4)

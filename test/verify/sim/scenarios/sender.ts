@@ -3,7 +3,8 @@
  * between its attempts.
  */
 import {isDeepStrictEqual} from 'node:util'
-import {SentBatch, type AttemptFlags} from '../../../../src/client/routing/sent-batch.ts'
+import {SentBatch} from '../../../../src/client/routing/sent-batch.ts'
+import type {AttemptFlags} from '../../../../src/protocol/batch-state.ts'
 import {HELLO_REQUEST, parseHello, type HandBack} from '../../../../src/protocol/kvbatch.ts'
 import {RetrySessions} from '../../../../src/protocol/retry-sessions.ts'
 import {encode, parseReplies} from '../../../../src/verify/sim/sim-client.ts'
