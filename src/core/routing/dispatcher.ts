@@ -12,24 +12,18 @@
  */
 import {LEVEL_10} from '../../base/feature-level.ts'
 import {RetrySessions} from '../../protocol/retry-sessions.ts'
-import {requestOf} from '../../resp/request.ts'
 import {awaitAllDeliveries} from '../execution/cluster-wide/delivery.ts'
 import {isElsewhere} from '../execution/database/reach.ts'
-import {NO_BUCKET, type Session} from '../execution/session/session.ts'
-import {spreadBucketOf} from '../execution/database/spread-buckets.ts'
+import type {Session} from '../execution/session/session.ts'
 import {writeKeys} from '../execution/tracking/tracking.ts'
 import {BatchReceiver} from './batch-receiver.ts'
 import {LastPops} from './entry/last-pops.ts'
 import {putBackOf} from './entry/put-back.ts'
-import {BatchSender} from './sender/batch-sender.ts'
 import {DeliveryRounds} from './entry/delivery-rounds.ts'
 import {Forwarder, type ForwarderDispatch} from './entry/forwarder.ts'
 import {ForwardedSession} from './master/forwarded-session.ts'
 import {NOTE_INVALIDATE, writeNote} from './stream-protocol.ts'
-import {SessionStreams} from './outgoing/session-streams.ts'
 import {QueuePool} from './spread/bucket-queue.ts'
-import {Scatter, type ScatterClient} from './spread/scatter.ts'
-import {sameForEach} from './spread/split.ts'
 import {Stamps} from './outgoing/stamps.ts'
 import {SwitchPause} from './entry/switch-pause.ts'
 import {TunnelPool} from './tunnel-pool.ts'
@@ -40,7 +34,7 @@ import {STREAM_IDLE_MS} from '../../tunnel/limits.ts'
 import type {BatchRunner} from './master/batch-runner.ts'
 import type {Sender} from './outgoing/dispatch.ts'
 import type {BlockedRequest} from '../execution/waiting/blocking.ts'
-import {PUT_BACK_NAME, type Forwarding} from '../execution/database/forwarding.ts'
+import type {Forwarding} from '../execution/database/forwarding.ts'
 import type {Listening} from './spread/listening.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {EventLoop} from '../../tunnel/event-loop.ts'
@@ -51,7 +45,7 @@ import type {LaneState} from '../../protocol/proxy-talk.ts'
 import {askOnce} from './outgoing/ask-once.ts'
 import {Turns} from './crossing/turns.ts'
 import {FinishedTransactions} from './crossing/decider.ts'
-import {Crossing} from './crossing/crossing.ts'
+import {OwnRequests} from './own-requests.ts'
 
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
@@ -61,8 +55,6 @@ const CONFIRM_MS = 100
  * through.
  */
 const TURN_SENDERS = 500
-/** The commands passed to `ask` that do not count as writes, and so leave no receipt. */
-const ASKS_NO_WRITE = new Set(['DBSIZES', 'DBCOUNT', 'DBSCAN', 'WAIT', 'WAITAOF', 'SCRIPT', 'FUNCTION'])
 
 export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly engine: ForwardingEngine
@@ -79,6 +71,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly finished: FinishedTransactions = new FinishedTransactions(this)
   readonly turns: Turns = new Turns(this)
   readonly #host: ForwardingHost
+  readonly #own: OwnRequests
   readonly #idling = new Set<{closeIdle(): boolean}>()
   readonly #soon: Pick<Sender, 'send'>[] = []
   readonly #later = new Set<Sender>()
@@ -91,6 +84,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     this.engine = engine
     this.loop = host.loop
     this.#host = host
+    this.#own = new OwnRequests(this, host)
     this.retrySessions = new RetrySessions(host.name, 'node')
     this.switchPause = new SwitchPause(host)
     this.tunnels = new TunnelPool(engine.nodeId, this.#accept, host)
@@ -256,37 +250,11 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   }
 
   putBack(database: number, args: readonly (string | Buffer)[]): void {
-    const sender = this.ask(database, args, (reply) => {
-      const text = reply.toString().trim()
-      if (!text.startsWith('-')) return
-      this.#host.log.warn({database, error: text.slice(1)}, 'cannot put back what was popped for a disconnected client')
-    })
-    sender.session.name = PUT_BACK_NAME
+    this.#own.putBack(database, args)
   }
 
-  ask(
-    database: number,
-    args: readonly (string | Buffer)[],
-    done: (reply: Buffer) => void,
-    bucket = NO_BUCKET,
-  ): BatchSender {
-    const {streams, client} = this.#ownSession(database, done)
-    const sender: BatchSender = new BatchSender(this, streams, {
-      ...client,
-      executed: () => undefined,
-      reroute: () => {
-        const request = sender.unanswered.requests()[0]!
-        sender.sendTo(Math.max(0, spreadBucketOf(this.engine.table.resolve(request)!, request)))
-      },
-    })
-    sender.database = database
-    sender.keyBucket = bucket
-    sender.unanswered.addArguments(args)
-    const name = args[0]!.toString().toUpperCase()
-    if (name === 'MOVE') sender.exclusive = {kind: 'unrepeatable', isExcepted: false, since: this.loop.now()}
-    else if (!ASKS_NO_WRITE.has(name)) sender.unanswered.markWrite()
-    sender.plan()
-    return sender
+  ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void, bucket?: number): void {
+    this.#own.ask({database}, args, done, bucket)
   }
 
   transact(
@@ -294,19 +262,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     args: readonly (string | Buffer)[],
     done: (reply: Buffer) => void,
   ): void {
-    const {streams, client} = this.#ownSession(database, done)
-    const request = requestOf(...args)
-    const commands = [{command: this.engine.table.resolve(request)!, request}]
-    const ignore = (): void => undefined
-    const crossing = new Crossing(this, streams, {
-      ...client,
-      executed: ignore,
-      blocked: ignore,
-      paused: ignore,
-      blockAgain: ignore,
-    })
-    streams.session.proto = proto
-    crossing.add({commands, isTransaction: false, database, isExcepted: false, isOwn: true})
+    this.#own.transact({database, proto}, args, done)
   }
 
   askMaster(bucket: number, words: readonly string[], done: (reply: Buffer | null) => void): () => void {
@@ -322,24 +278,6 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     args: readonly string[],
     done: (reply: Buffer) => void,
   ): void {
-    const {streams, client} = this.#ownSession(database, done)
-    const scatter = new Scatter(this, this.queues, streams, client)
-    scatter.database = database
-    scatter.addSplit(sameForEach(buckets, requestOf(...args)))
-  }
-
-  /** Creates a session for one request that this node makes itself. */
-  #ownSession(database: number, done: (reply: Buffer) => void): {streams: SessionStreams; client: ScatterClient} {
-    let reply: readonly Buffer[] = []
-    const session = this.#host.newSession('node', database)
-    session.user = this.engine.users.root
-    const relay = (bytes: Buffer, from: number, to: number): void =>
-      void (from < to && (reply = [bytes.subarray(from, to)]))
-    const streams = new SessionStreams(this, {session, relay, push: () => undefined})
-    const answered = (): void => {
-      streams.close()
-      done(Buffer.concat(reply))
-    }
-    return {streams, client: {relay, relayPieces: (pieces) => (reply = pieces), answered}}
+    this.#own.writeToEach(database, buckets, args, done)
   }
 }

@@ -7,16 +7,17 @@ import {BUCKET_COUNT} from '../../../../constants.ts'
 import {ERR_NO_MASTER} from '../../../../protocol/kvbatch.ts'
 import {arrayElements, isErrorReply} from '../../../../resp/reply-elements.ts'
 import {bucketOfEachMaster, takeCensus} from '../../../execution/sizes/census.ts'
-import {POSITIONS, spreadCursor} from '../../../execution/database/spread-cursor.ts'
+import {POSITIONS, cursorBucket, spreadCursor} from '../../../execution/database/spread-cursor.ts'
 import {givenCursor, scanOptions} from '../../generic/scan-options.ts'
 import {epochOf} from './scan.ts'
-import type {Context} from '../../../execution/context.ts'
+import type {CommandPort, Context} from '../../../execution/context.ts'
 import type {LateReply} from '../../../execution/waiting/waits.ts'
 
 /** Keys that one step of KEYS, and of RANDOMKEY, looks at. */
 const KEYS_COUNT = 4096
 const RANDOM_COUNT = 16
-const RANDOM_STEPS_MAX = 4
+/** The most steps of a walk that are sent together. */
+const STEPS_AT_ONCE = 32
 
 /** Defers the reply. Writes the error and returns null if this engine cannot forward requests to masters. */
 export function deferToMasters(c: Context): LateReply | null {
@@ -83,7 +84,7 @@ export function spreadKeys(c: Context): void {
 
 /**
  * Scans from a random position to the end, and then from the start, until it finds keys. It can miss a key that is
- * being renamed, so a transaction takes over if it finds none soon.
+ * being renamed, so a transaction confirms that there is none.
  */
 export function spreadRandomKey(c: Context): void {
   const answer = deferToMasters(c)
@@ -91,12 +92,11 @@ export function spreadRandomKey(c: Context): void {
   const {engine, session} = c
   const below = (count: number): number => Math.floor(engine.chance() * count)
   const bucket = below(BUCKET_COUNT)
-  let [laps, steps] = [0, 0]
+  let laps = 0
   const cursor = spreadCursor(bucket, below(POSITIONS), epochOf(c, bucket))
   walk(c, answer, [], {cursor, count: RANDOM_COUNT}, (keys, next) => {
-    const isSparse = keys.length === 0 && (++steps >= RANDOM_STEPS_MAX || next === 0)
-    if (isSparse && atOneMoment({engine, session}, ['RANDOMKEY'], answer)) return null
     if (keys.length === 0 && (next !== 0 || ++laps < 2)) return {cursor: next, count: RANDOM_COUNT}
+    if (keys.length === 0 && atOneMoment({engine, session}, ['RANDOMKEY'], answer)) return null
     answer((out) => (keys.length === 0 ? out.null() : out.raw(keys[below(keys.length)]!)))
     return null
   })
@@ -110,6 +110,9 @@ interface Step {
 /**
  * Sends DBSCAN after DBSCAN. `take` gets the reply of each, with its keys in RESP, and returns the next step or null.
  * An error is the command's answer.
+ *
+ * A step ends where the next bucket has another master. If the steps use little of their COUNT, several of the next
+ * ones are sent together.
  */
 function walk(
   {engine, session}: Context,
@@ -118,19 +121,50 @@ function walk(
   first: Step,
   take: (keys: readonly Buffer[], next: number, left: number) => Step | null,
 ): void {
-  const step = ({cursor, count}: Step): void =>
-    engine.databases.forwarding!.ask(
-      session.database,
-      ['DBSCAN', `${cursor}`, ...options, 'COUNT', `${count}`],
-      (reply) => {
-        if (isErrorReply(reply)) return answer((out) => out.raw(reply))
-        const [next, keys, left] = arrayElements(reply)
-        const nextCursor = Number(next!.toString('latin1').split('\r\n')[1])
-        const again = take(arrayElements(keys!), nextCursor, Number(left!.toString('latin1', 1)))
-        if (again !== null && !session.isGone) step(again)
-      },
-    )
-  step(first)
+  const {database} = session
+  let [stepCount, usedCount] = [0, 0]
+  const send = (step: Step): void => {
+    const width = Math.min(STEPS_AT_ONCE, 4 * stepCount, Math.floor((step.count * stepCount) / (usedCount + 1)))
+    const cursors = [step.cursor, ...nextStarts(engine, cursorBucket(step.cursor), width - 1)]
+    const replies: Buffer[] = []
+    let owed = cursors.length
+    for (const [i, cursor] of cursors.entries()) {
+      const keep = (reply: Buffer): void => {
+        replies[i] = reply
+        if (--owed === 0) read(step, cursors, replies)
+      }
+      const words = ['DBSCAN', `${cursor}`, ...options, 'COUNT', `${step.count}`]
+      engine.databases.forwarding!.ask(database, words, keep, cursorBucket(cursor))
+    }
+  }
+  const read = (sent: Step, cursors: readonly number[], replies: readonly Buffer[]): void => {
+    let step: Step | null = sent
+    for (let i = 0; i < cursors.length && cursorBucket(cursors[i]!) === cursorBucket(step.cursor); i++) {
+      const reply = replies[i]!
+      if (isErrorReply(reply)) return answer((out) => out.raw(reply))
+      const [next, keys, left] = arrayElements(reply)
+      const used = sent.count - Number(left!.toString('latin1', 1))
+      stepCount++
+      usedCount += used
+      step = take(
+        arrayElements(keys!),
+        Number(next!.toString('latin1').split('\r\n')[1]),
+        Math.max(0, step.count - used),
+      )
+      if (step === null) return
+    }
+    if (!session.isGone) send(step)
+  }
+  send(first)
+}
+
+/** Cursors for the first `count` buckets after this one whose master is not that of the bucket before. */
+function nextStarts({cluster}: CommandPort, after: number, count: number): number[] {
+  const master = cluster?.map.master ?? []
+  const cursors: number[] = []
+  for (let bucket = after + 1; bucket < master.length && cursors.length < count; bucket++)
+    if (master[bucket] !== master[bucket - 1]) cursors.push(spreadCursor(bucket, 0, 0))
+  return cursors
 }
 
 /**
