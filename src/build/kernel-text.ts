@@ -108,5 +108,13 @@ export const KERNEL_TEXT = `(module
     (n) => `(f32.mul (f32.const -0.5) ${total('f32', n)})`,
   )}
   ${EXACT_SUMS}
+  (func (export "countBits") (param $bytes i32) (result i32) (local $i i32) (local $sum i64)
+    ${loop(
+      'i',
+      32,
+      get('bytes'),
+      eachRow((n) => set('sum', `(i64.add ${get('sum')} (i64.popcnt (i64.load offset=${8 * n} ${get('i')})))`)),
+    )}
+    (i32.wrap_i64 ${get('sum')}))
   (func (export "widen") (param $row0 i32) (param $bytes i32) (local $i i32)
     ${loop('i', 16, get('bytes'), `(v128.store ${inQuery(0)} ${codes(0, 0)}) (v128.store ${inQuery(1)} ${codes(0, 8)})`)}))`

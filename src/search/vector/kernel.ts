@@ -14,6 +14,8 @@ export interface Kernel {
   readonly floatDistances: Measure
   /** For two vectors of floats, writes the sums of aa, ab, bb and (a - b)² to address 0, each as two doubles. */
   readonly exactSums: (a: number, b: number, bytes: number) => void
+  /** For BITCOUNT: the set bits in the first `bytes` of the memory, a multiple of 32. */
+  readonly countBits: (bytes: number) => number
   /** Sets the query to the 8-bit codes at this address, widened to 16 bits. */
   readonly widen: (codes: number, bytes: number) => void
   /** The memory is shared only because it then grows without detaching a buffer, which would slow all typed arrays. */

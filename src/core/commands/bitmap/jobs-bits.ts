@@ -6,7 +6,7 @@ import {FLAG_RAW, pageBytes, pageView, valueLength, valueOffset, writeBytes} fro
 import {AND, DIFF, DIFF1, NOT, ONE, OR, XOR} from '../../storage/types/string/bits.ts'
 import {
   addSharedBits,
-  bitsOfByte,
+  bitsOfWord,
   countBits,
   findByte,
   firstBit,
@@ -60,9 +60,9 @@ export function* countRange(job: JobContext, key: LockedKey, range: BitRange): S
     const start = valueOffset(memory, node)
     const end = sliceEnd(job, from, range)
     count += countBits(view, start + from, end - from)
-    if (from === range.from) count -= bitsOfByte(view.getUint8(start + from) & range.before)
+    if (from === range.from) count -= bitsOfWord(view.getUint8(start + from) & range.before)
     if (end > range.to) {
-      const total = count - bitsOfByte(view.getUint8(start + range.to) & range.after)
+      const total = count - bitsOfWord(view.getUint8(start + range.to) & range.after)
       return (out) => out.integer(total)
     }
     from = end

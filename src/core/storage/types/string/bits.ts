@@ -2,12 +2,13 @@
  * Counts, finds and combines the bits of strings, four bytes at a time. Bit 0 is the highest bit of the first byte, as
  * in Redis.
  */
+import {newKernel, type Kernel} from '../../../../search/vector/kernel.ts'
 
-/**
- * `countBits` sums this many words in the four bytes of one number. Each word adds at most 8 to a byte, so no byte
- * overflows.
- */
-const WORDS_AT_ONCE = 31
+/** Longer strings are counted by the processor's instruction, which only WebAssembly can use. They are copied to it. */
+const KERNEL_BYTES_MIN = 2048
+const KERNEL_WINDOW_BYTES = 16 * 1024
+
+let counter: (Pick<Kernel, 'countBits'> & {readonly window: Uint8Array}) | null = null
 
 export const AND = 0
 export const OR = 1
@@ -30,29 +31,29 @@ export function setsFirstApart(how: number): boolean {
 /** Counts the set bits in the `length` bytes that start at `from`. */
 export function countBits(view: DataView, from: number, length: number): number {
   const end = from + length
-  const wordsEnd = end - (length & 3)
   let count = 0
   let at = from
-  while (at < wordsEnd) {
-    const stop = Math.min(at + WORDS_AT_ONCE * 4, wordsEnd)
-    let sums = 0
-    for (; at < stop; at += 4) {
-      let word = view.getInt32(at, true)
-      word = (word - ((word >>> 1) & 0x55555555)) | 0
-      word = (word & 0x33333333) + ((word >>> 2) & 0x33333333)
-      sums = (sums + ((word + (word >>> 4)) & 0x0f0f0f0f)) | 0
-    }
-    // Add the four bytes separately: each may be as high as 248, so their total does not fit in one byte.
-    count += (sums & 0xff) + ((sums >>> 8) & 0xff) + ((sums >>> 16) & 0xff) + (sums >>> 24)
+  while (end - at >= KERNEL_BYTES_MIN) {
+    const bytes = Math.min(end - at, KERNEL_WINDOW_BYTES) & ~31
+    counter ??= newCounter()
+    counter.window.set(new Uint8Array(view.buffer, view.byteOffset + at, bytes))
+    count += counter.countBits(bytes)
+    at += bytes
   }
-  for (; at < end; at++) count += bitsOfByte(view.getUint8(at))
+  for (; at + 4 <= end; at += 4) count += bitsOfWord(view.getInt32(at, true))
+  for (; at < end; at++) count += bitsOfWord(view.getUint8(at))
   return count
 }
 
-export function bitsOfByte(byte: number): number {
-  let count = 0
-  for (let left = byte; left !== 0; left &= left - 1) count++
-  return count
+function newCounter(): NonNullable<typeof counter> {
+  const {memory, countBits} = newKernel()
+  return {window: new Uint8Array(memory.buffer), countBits}
+}
+
+export function bitsOfWord(word: number): number {
+  const pairs = (word - ((word >>> 1) & 0x55555555)) | 0
+  const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333)
+  return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24
 }
 
 /** The position of the byte's first bit that equals `bit`, counted from the highest bit, or 8 if there is none. */
