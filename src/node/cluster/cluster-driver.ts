@@ -32,7 +32,7 @@ import {StaleLogs} from '../journal/stale-logs.ts'
 import {isPeerPortShut} from '../security/peer-access.ts'
 import {ClientServer} from '../clients/server.ts'
 import {TurnEnd} from './turn-end.ts'
-import {HOLD_TICK_MS} from '../../protocol/backup.ts'
+import {TickPace} from './tick-pace.ts'
 import type {ClusterEvent, ClusterHost, PeerAddress} from '../../core/cluster/cluster-host.ts'
 import type {MapEntry} from '../../core/cluster/map/entry.ts'
 import type {RaftState, RaftWrite} from '../../core/cluster/consensus/types.ts'
@@ -43,7 +43,6 @@ import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
 
-const TICK_MS = HOLD_TICK_MS
 const INCARNATION_BYTES = 8
 
 export class ClusterDriver implements ClusterHost {
@@ -57,7 +56,7 @@ export class ClusterDriver implements ClusterHost {
   readonly #watchdog: Watchdog | null
   readonly #incarnation = makeIncarnation(randomBytes(INCARNATION_BYTES).toString('hex'))
   #cluster: Cluster | null = null
-  #timer: NodeJS.Timeout | null = null
+  readonly #pace: TickPace
   readonly #turnEnd: TurnEnd
   readonly #lateReaders = new LateReaders()
   readonly #disk: DiskWatch
@@ -67,6 +66,7 @@ export class ClusterDriver implements ClusterHost {
     this.#engine = engine
     this.#options = options
     this.#log = log
+    this.#pace = new TickPace(engine, () => this.#tick())
     this.#disk = new DiskWatch(engine, log)
     const host: MembershipHost = {
       cluster: () => this.#cluster,
@@ -159,7 +159,7 @@ export class ClusterDriver implements ClusterHost {
       ...(tlsPort && {tlsPort}),
       ...(this.#options.hasDataDir && {hasDataDir: true}),
     }
-    this.#timer = setInterval(() => this.#tick(), TICK_MS)
+    this.#pace.start()
     await this.membership.begin(self, brought)
     await this.#options.journal?.opened()
   }
@@ -220,7 +220,7 @@ export class ClusterDriver implements ClusterHost {
   async end(isOver: boolean): Promise<void> {
     const isEnded = isOver && this.#cluster !== null && this.#cluster.isAdmitted && !outlives(this.#cluster)
     this.membership.isOut = true
-    if (this.#timer) clearInterval(this.#timer)
+    this.#pace.stop()
     await Promise.all([this.#watchdog?.stop(), this.#net.close()])
     this.#turnEnd.applyAll()
     if (this.#cluster) await this.#staleLogs?.update(this.#cluster)

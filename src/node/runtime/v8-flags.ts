@@ -14,6 +14,22 @@ const FLAGS = [
   '--external-memory-accounted-in-global-limit',
 ]
 
+/**
+ * With few clients, most functions are called too rarely for V8's default thresholds. Lower ones would make the start
+ * dearer, so they come after it.
+ */
+const LATER_FLAGS = [
+  '--invocation-count-for-maglev=100',
+  '--invocation-count-for-turbofan=500',
+  '--minimum-invocations-after-ic-update=100',
+]
+const START_MS = 10_000
+
+/** For a process that does nothing but serve. */
+export function optimiseEarlyAfterStart(): void {
+  setTimeout(() => LATER_FLAGS.forEach((flag) => setFlagsFromString(flag)), START_MS).unref()
+}
+
 export function tuneRuntime(): void {
   for (const flag of FLAGS) setFlagsFromString(flag)
 }
