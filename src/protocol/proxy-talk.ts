@@ -11,6 +11,9 @@
  *   REPLAY cursor ageMs [proof] sends the messages that the subscriber has missed. The reply is a `Replay`
  *   PUTBACK token checksum      pushes back what was last popped for that connection, if the reply had this CRC-32.
  *                               From feature level 10 on
+ *   PIPELINE requests           the only request of a batch for the spread database. Runs these as one transaction, and
+ *                               replies with an array. After any error but `outcome unknown`, none has run. From
+ *                               feature level 10 on
  *   TUNNEL                      after its reply the connection is a tunnel (tunnel/). Each stream begins with an
  *                               `Opening`
  *   ACTIVE command              no reply. The client has run this command on a lane
@@ -32,6 +35,10 @@
  */
 import {DATABASES_MAX} from '../constants.ts'
 import type {ClientLimits} from './client-limits.ts'
+
+export const BUNDLE_BYTES_MAX = 256 * 1024
+/** The replies of so many requests fit into a receipt. */
+export const BUNDLE_REQUESTS_MAX = 1000
 
 /** A node has refused the request without running it. */
 export const ERR_LOADING = 'LOADING Redis is loading the dataset in memory'
@@ -58,8 +65,10 @@ export interface NodeStatus {
   /** The node has lost contact with the majority, so its subscribers get no messages. Nodes of 0.9 do not send it. */
   readonly isCutOff?: boolean
   readonly limits: ClientLimits
-  /** The index of the spread database, if its plain requests may take lanes now. */
+  /** The index of the spread database, if its requests may take lanes now. */
   readonly laneDatabase?: number | null
+  /** They also take scripts, transactions and requests that do not begin with a key. From feature level 10 on. */
+  readonly hasWideLanes?: boolean
 }
 
 /** The client's login and settings, which the proxy sends when it opens a lane. Texts are in Latin-1. */

@@ -1,7 +1,7 @@
 /**
- * Sends one client's plain requests to the masters of the spread database, and collects their replies. Entry nodes and
- * `kv proxy` share it. A *lane* is the client's stream to one master, and carries the requests for all its buckets
- * under one header. The lanes of all clients share a tunnel, so a master gets one packet a turn.
+ * Sends one client's requests of one bucket each to the masters of the spread database, and collects their replies.
+ * Entry nodes and `kv proxy` share it. A *lane* is the client's stream to one master, and carries the requests for all
+ * its buckets under one header. The lanes of all clients share a tunnel, so a master gets one packet a turn.
  *
  * Lanes carry first attempts only. Their writes leave ordinary receipts, so the batch's owner repeats what is lost or
  * handed back as it does with any other batch.
@@ -33,6 +33,7 @@ export class LaneRequest {
   pieces: readonly Buffer[] | null = null
   readonly bucket: number
   readonly isWrite: boolean
+  isScript = false
   position = 0
   /** The position after the batch's last write to this bucket, or zero if no write comes at or after this request. */
   writeEnd = 0
@@ -74,6 +75,7 @@ export class LaneBatch {
   #requestBytes = 0
   /** The bucket of all requests, or -1 if they have several. */
   #onlyBucket = -1
+  #hasScript = false
 
   constructor(owner: LaneOwner) {
     this.#owner = owner
@@ -86,12 +88,12 @@ export class LaneBatch {
 
   /**
    * True if the request may join the batch. Buckets run in parallel, so a request that can wake another client joins
-   * only a batch that has no other bucket.
+   * only a batch that has no other bucket. So does a request after a script, which may turn out to use any key.
    */
   takes(bucket: number, mayWake: boolean): boolean {
     const {length} = this.requests
     if (length >= TUNNEL_SESSION_REQUESTS || this.#requestBytes + this.heldBytes >= TUNNEL_SESSION_BYTES) return false
-    return !mayWake || length === 0 || bucket === this.#onlyBucket
+    return !(mayWake || this.#hasScript) || length === 0 || bucket === this.#onlyBucket
   }
 
   add(request: LaneRequest): void {
@@ -99,6 +101,7 @@ export class LaneBatch {
     this.#onlyBucket = count === 1 || request.bucket === this.#onlyBucket ? request.bucket : -1
     this.#requestBytes += request.to - request.from
     this.#owedCount++
+    this.#hasScript ||= request.isScript
     if (request.isWrite) this.writeCount = count
   }
 
@@ -199,6 +202,7 @@ export class LaneBatch {
     const rest = this.requests.slice(this.#takenCount)
     this.requests = []
     this.#lanes = []
+    this.#hasScript = false
     this.writeCount = this.heldBytes = this.#takenCount = this.#owedCount = this.#requestBytes = 0
     return rest
   }
@@ -228,8 +232,9 @@ export class Lane {
 
   replies(bytes: Buffer, from: number, to: number): void {
     if (this.requests.length === 0) return
-    if (isHandedBack(bytes, from)) this.#batch.settle(this.#take(), 'back')
-    else this.#batch.answer(this.#take(), bytes, from, to)
+    const request = this.#take()
+    if (isHandedBack(bytes, from)) this.#batch.settle(request, request.isScript ? 'lost' : 'back')
+    else this.#batch.answer(request, bytes, from, to)
   }
 
   longReply(pieces: readonly Buffer[]): void {
@@ -239,7 +244,7 @@ export class Lane {
   }
 
   note(): void {
-    // The sender needs none of the notes that a plain request can cause.
+    // The sender needs none of the notes that these requests can cause.
   }
 
   /** Marks the unanswered requests as lost, because the stream has ended. */

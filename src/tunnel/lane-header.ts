@@ -18,7 +18,7 @@ import {TUNNEL_SESSION_REQUESTS} from './limits.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 
 export const CONTROL_LANE = 'l'
-/** The reply for a request that has not run. No real reply can begin like this, because lanes carry no scripts. */
+/** The reply for a request that has not run. A script can return it too, so its sender must look for a receipt. */
 export const HANDED_BACK = Buffer.from(`-${HAND_BACK_WORD}\r\n`)
 
 const START = Buffer.from(`*3\r\n$0\r\n\r\n$1\r\n${CONTROL_LANE}\r\n`)

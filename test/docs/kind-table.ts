@@ -8,7 +8,7 @@ import {
   USES_DATABASE,
   mayWrite,
 } from '../../src/core/execution/command/command.ts'
-import {plainForm} from '../../src/core/routing/plain.ts'
+import {takesLane} from '../../src/core/routing/plain.ts'
 import type {Kind} from '../../src/proxy/commands/kinds.ts'
 
 export const KIND_TABLE_FILE = 'src/proxy/commands/kind-table.ts'
@@ -39,8 +39,8 @@ export function kindTableFile(): string {
   const commands = ALL_COMMANDS.flatMap((spec) => new Command(spec).family)
   for (const command of commands.toSorted((a, b) => (a.fullName < b.fullName ? -1 : 1))) {
     const {fullName, bits} = command
-    const plain = plainForm(command) === 'never' ? '' : `, plain: '${plainForm(command)}'`
-    const fields = `kind: '${kindOf(command)}'${plain}${(bits & RUNS_SCRIPT) === 0 ? '' : ', isScript: true'}`
+    const lane = takesLane(command) ? ', takesLane: true' : ''
+    const fields = `kind: '${kindOf(command)}'${lane}${(bits & RUNS_SCRIPT) === 0 ? '' : ', isScript: true'}`
     const row = rows.findLast((one) => one.fields === fields)
     if (row && lineOf(`${row.names} ${fullName}`, fields).length <= LINE_CHARS_MAX) row.names += ` ${fullName}`
     else rows.push({fields, names: fullName})

@@ -1,7 +1,7 @@
 /** The proxy's tunnel and lanes, to one node with a spread database. lanes-bad-input.test.ts has a cluster. */
 import {once} from 'node:events'
 import {createServer, type AddressInfo} from 'node:net'
-import {expect, onTestFinished, test} from 'vitest'
+import {expect, onTestFinished, test, vi} from 'vitest'
 import {SILENT_LOG} from '../../src/node/log.ts'
 import {startNode} from '../../src/node/node.ts'
 import {Proxy} from '../../src/proxy/proxy.ts'
@@ -9,6 +9,9 @@ import {DATABASE_OPTIONS} from '../support/database-nodes.ts'
 import {connectionWithOwnAddress, encodeCommand, type RawConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
 import {pipeline} from './proxy-process.ts'
+import {sha1} from '../../src/base/sha1.ts'
+import {HAND_BACK_WORD} from '../../src/protocol/kvbatch.ts'
+import {Flight} from '../../src/proxy/session/flight.ts'
 import type {Channel, ChannelListener} from '../../src/proxy/host.ts'
 import type {Endpoint} from '../../src/proxy/nodes/node-list.ts'
 
@@ -122,6 +125,89 @@ test.each(['PING', 'AUTH app pw'])(
     expect(await pipeline(admin, 'GET a1', 'GET a2')).toEqual(['1', '778'])
   },
 )
+
+test('a transaction and a command of one bucket take a lane, and others do not', async () => {
+  const {proxy, port} = await start()
+  const client = await connectTo(port, 'PING')
+  expect(await firstWords(client, 'MULTI;SADD {a}1 x;INCR {a}1;EXEC;SUNIONSTORE {a}2 {a}1', 5)).toBe(
+    '+OK +QUEUED +QUEUED *2 :1',
+  )
+  expect(proxy.counts.laneRequests).toBe(5)
+  expect(await firstWords(client, 'MULTI;INCR a;INCR b;EXEC;MSET a 1 b 2', 5)).toBe('+OK +QUEUED +QUEUED *2 +OK')
+  expect(proxy.counts.laneRequests).toBe(5)
+})
+
+test.each([
+  ['a wrong number of arguments', 'INCR a x', '-ERR'],
+  ['a key that its user lacks', 'SET b{a} 1', '-NOPERM'],
+])('a transaction with %s writes nothing', async (_, line, error) => {
+  const {port, admin} = await start()
+  const client = await connectTo(port, 'AUTH app pw')
+  expect(await firstWords(client, `MULTI;INCR a;${line};EXEC;GET a`, 5)).toBe(`+OK +QUEUED ${error} -EXECABORT $-1`)
+  expect(await firstWords(client, 'MSET a 1 b{a} 1', 1)).toBe('-NOPERM')
+  expect(await pipeline(admin, 'DBSIZE')).toEqual(['0'])
+})
+
+const PUSHES = Array.from({length: 20}, (_, i) => `RPUSH a${i % 10} x`)
+
+test.each([
+  ['a transaction', ['MULTI', 'INCRBY a 777', 'EXEC'], ['OK', 'QUEUED', ['777']]],
+  ['a script', [`EVALSHA ${sha1("return redis.call('INCRBY', KEYS[1], 777)")} 1 a`], ['777']],
+  ['a bundle', [...PUSHES, 'INCRBY a 777'], [...PUSHES.map((_, i) => (i < 10 ? '1' : '2')), '777']],
+])('%s whose reply is lost with the tunnel runs once', async (_, requests, replies) => {
+  const {proxy, port, admin} = await start()
+  const client = await connectTo(port, 'PING')
+  await pipeline(admin, ['SCRIPT', 'LOAD', "return redis.call('INCRBY', KEYS[1], 777)"])
+  proxy.cutsAt = ':777'
+  expect(await pipeline(client, ...requests)).toEqual(replies)
+  expect([proxy.cutsAt, ...(await pipeline(admin, 'GET a'))]).toEqual([null, '777'])
+})
+
+/** Returns how often a script has run that answers with the text of a hand-back. */
+async function runsOfImpostor(steps: number): Promise<unknown> {
+  const {proxy, port, admin} = await start()
+  const source = `redis.call('INCR', KEYS[1]) for i = 1, ${steps} do end return {err = '${HAND_BACK_WORD} now'}`
+  await pipeline(admin, ['SCRIPT', 'LOAD', source])
+  const client = await connectTo(port, 'PING')
+  expect(await client.call('EVALSHA', sha1(source), 1, 'a')).toBe(`-${HAND_BACK_WORD} now\r\n`)
+  expect(proxy.counts.retries).toBeGreaterThan(0)
+  return (await pipeline(admin, 'GET a'))[0]
+}
+
+test.each([1, 10_000_000])('a script of %i steps that returns the text of a hand-back runs once', async (steps) => {
+  expect(await runsOfImpostor(steps)).toBe('1')
+})
+
+test('with the planted bug of believing such a script, it runs twice', async () => {
+  const planted = vi.spyOn(Flight.prototype, 'lostOnLanes').mockImplementation(function (this: Flight) {
+    this.release()
+  })
+  onTestFinished(() => planted.mockRestore())
+  expect(await runsOfImpostor(1)).toBe('2')
+})
+
+test('the requests after a script see what it has written to another bucket', async () => {
+  const {port, admin} = await start()
+  const source = "redis.call('INCR', KEYS[1]) return redis.call('INCR', 'b')"
+  await pipeline(admin, ['SCRIPT', 'LOAD', source])
+  const replies = await pipeline(await connectTo(port, 'PING'), `EVALSHA ${sha1(source)} 1 a`, 'GET a', 'GET b')
+  expect(replies).toEqual(['1', '1', '1'])
+})
+
+test('a long pipeline of pushes is one transaction, unless one of them is refused', async () => {
+  const {port, admin} = await start()
+  const client = await connectTo(port, 'AUTH app pw', 'SET a3 text')
+  const words = (length: number): string =>
+    PUSHES.map((_, i) => (i % 10 === 3 ? '-WRONGTYPE' : `:${length + (i < 10 ? 1 : 2)}`)).join(' ')
+  const transactions = async (): Promise<string | undefined> =>
+    /cross_bucket_transactions:(\d+)/.exec(await admin.call('INFO', 'everything'))?.[1]
+  expect(await firstWords(client, PUSHES.join(';'), 20)).toBe(words(0))
+  expect(await transactions()).toBe('1')
+  expect(await firstWords(client, `RPUSH b x;${PUSHES.join(';')};CLIENT REPLY SKIP;GET a;PING`, 22)).toBe(
+    `-NOPERM ${words(2)} +PONG`,
+  )
+  expect(await transactions()).toBe('1')
+})
 
 test('CLIENT LIST, MONITOR, the slow log and CLIENT KILL know the client of a lane', async () => {
   const {proxy, port, admin} = await start()

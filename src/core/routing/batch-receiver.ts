@@ -22,30 +22,20 @@ import {ROLE_DOWN, ROLE_FOREIGN} from '../cluster/replication/roles.ts'
 import {userOf} from '../execution/admission/guard.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
 import {BatchRunner, type BatchSource} from './master/batch-runner.ts'
-import {
-  IS_ADMIN,
-  IS_BLOCKING,
-  MAY_REPLICATE,
-  USES_DATABASE,
-  mayWrite,
-  type Command,
-} from '../execution/command/command.ts'
+import {IS_ADMIN, IS_BLOCKING, MAY_REPLICATE, mayWrite, type Command} from '../execution/command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../execution/context.ts'
-import {NO_DATABASE} from '../execution/command/database-indexes.ts'
-import {bucketOfKeys} from '../execution/database/key-buckets.ts'
 import {isElsewhere} from '../execution/database/reach.ts'
-import {transactionDatabase} from '../execution/admission/enter-database.ts'
-import {MANY_BUCKETS, NO_BUCKET} from '../execution/session/session.ts'
-import {spreadBucketOf} from '../execution/database/spread-buckets.ts'
+import {MANY_BUCKETS} from '../execution/session/session.ts'
 import {PassedPieces, bucketOfBatch} from './spread/passed-pieces.ts'
 import {movedError} from '../execution/admission/redirects.ts'
 import {endTransaction} from '../execution/admission/transaction-queue.ts'
 import {Forwarder} from './entry/forwarder.ts'
 import {PassedAttempts} from './sender/passed-attempts.ts'
 import {readsFromNow, unblockAndRephrase} from './read-from-now.ts'
-import {isUnrepeatable} from './outgoing/unanswered.ts'
 import {ProxyNotes} from './proxy-notes.ts'
 import {isCrossing} from '../execution/database/crossing.ts'
+import {ERR_BUNDLE, isBundle, readBundle} from './crossing/bundled.ts'
+import {NO_TARGET, targetOf} from './batch-target.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Request} from '../../resp/request.ts'
 import type {Session} from '../execution/session/session.ts'
@@ -54,8 +44,6 @@ import type {Dispatch} from './outgoing/dispatch.ts'
 import type {ClientConnection, ForwardingEngine, Router, ReplyKeeper} from './host.ts'
 
 const ERR_HEADER = 'ERR Protocol error: invalid header of KVBATCH RUN'
-/** Stands in for a database or bucket when the request cannot be part of a batch. */
-const NONE = -1
 
 export class BatchReceiver implements Router, BatchSource {
   /** Requests that have not begun must not run after a close, because the sender repeats them on another connection. */
@@ -76,7 +64,7 @@ export class BatchReceiver implements Router, BatchSource {
   /** The pieces of a `scattered` attempt. Null once no further request may join. */
   #pieces: PassedPieces | null = null
   /** The attempt's database, or on the cluster port its bucket. */
-  #target = NONE
+  #target = NO_TARGET
   /** True if the last request belonged to a batch. */
   #isInBatch = false
   readonly #notes = new ProxyNotes()
@@ -191,9 +179,10 @@ export class BatchReceiver implements Router, BatchSource {
   #inBatch(request: Request, out: ReplyWriter): number {
     const attempt = this.#attempt
     const command = this.#engine.table.resolve(request)
-    const target = this.#targetOf(command, request)
+    const target = targetOf(this.#engine, this.#session, this.#header, command, request)
     if (this.#way === null && attempt.handBack === null) {
-      if (target === NONE) return this.#runAlone(command, request, out)
+      if (target === NO_TARGET)
+        return isBundle(this.#engine, request) ? this.#runBundle(request, out) : this.#runAlone(command, request, out)
       this.#chooseWay(target, command!, request)
       // Its replies or its receipt could not be kept in order with those of other requests, so it is alone.
       if (this.#way === 'crossing') return this.#passOn(command!, request, out)
@@ -222,35 +211,41 @@ export class BatchReceiver implements Router, BatchSource {
     this.#pieces = null
   }
 
-  #targetOf(command: Command | null, request: Request): number {
+  #runBundle(request: Request, out: ReplyWriter): number {
     const session = this.#session
-    const isExec = command?.fullName === 'exec'
-    if (command === null || !session.isAuthenticated || session.inTransaction !== isExec) return NONE
-    if (isExec) {
-      if (session.database === NO_DATABASE) return Math.max(NONE, session.transactionBucket)
-      const isVoid = session.isTransactionBad || session.isDirty
-      return isVoid ? NONE : Math.max(NONE, transactionDatabase(session, this.#engine.databases))
-    }
-    if ((command.bits & USES_DATABASE) === 0 || !command.acceptsArity(request.argc)) return NONE
-    if (isUnrepeatable(command, request)) return NONE
-    if (session.database === NO_DATABASE) return Math.max(NONE, bucketOfKeys(command, request))
-    const isOfAll =
-      command.firstKey === 0 && this.#header.tag === SPREAD_TAG && spreadBucketOf(command, request) === NO_BUCKET
-    return isOfAll ? NONE : session.database
+    if (!session.isAuthenticated || session.inTransaction || this.#forwarder === null)
+      return this.#refuse(this.#header.attempt > 1 ? ERR_OUTCOME_UNKNOWN : ERR_BUNDLE, out)
+    this.#checkAttempt()
+    if (this.#attempt.handBack !== null) return this.#handBack('back', out)
+    const bundle = this.#header.tag === SPREAD_TAG ? readBundle(this.#engine, session, request) : null
+    if (bundle === null) return this.#refuse(ERR_BUNDLE, out)
+    this.#isInBatch = true
+    this.#way = 'crossing'
+    this.#forwarder.pass(this.#attempt, null, true)
+    return this.#forwarder.runBundle(bundle)
+  }
+
+  /** Ends the attempt if this node cannot take it now. */
+  #checkAttempt(): void {
+    const header = this.#header
+    const attempt = this.#attempt
+    const {cluster, databases, isLoading} = this.#engine
+    if (!this.#dispatch.sendsBatches) return attempt.end('off')
+    // Hand back instead of waiting: the stamp may come from another cluster, or from before a forced recovery.
+    if (isLoading || (cluster !== null && cluster.appliedIndex < header.stamp)) return attempt.end('back')
+    if (header.attempt === 1 && header.tag !== databases.of(header.database).tag) attempt.end('unserved')
   }
 
   #chooseWay(target: number, command: Command, request: Request): void {
     const header = this.#header
     const attempt = this.#attempt
-    const {cluster, roles, databases, isLoading} = this.#engine
+    const {roles, databases} = this.#engine
     const forwarder = this.#forwarder
     this.#target = target
     if (forwarder === null) header.tag = databases.of(header.database).tag
     else header.database = target
-    if (!this.#dispatch.sendsBatches) return attempt.end('off')
-    // Hand back instead of waiting: the stamp may come from another cluster, or from before a forced recovery.
-    if (isLoading || (cluster !== null && cluster.appliedIndex < header.stamp)) return attempt.end('back')
-    if (header.attempt === 1 && header.tag !== databases.of(header.database).tag) return attempt.end('unserved')
+    this.#checkAttempt()
+    if (attempt.handBack !== null) return
     this.#isInBatch = true
     header.bucket = forwarder === null ? target : bucketOfBatch(databases, header, this.#session, command, request)
     if (forwarder !== null && header.tag === SPREAD_TAG && isCrossing(databases, this.#session, {command, request}))

@@ -1,5 +1,6 @@
 /**
- * Decides which requests are *plain*, and so may travel on a lane: they have one key, and neither block nor publish.
+ * Decides which requests may travel on a lane. A proxy sends any request of one bucket that does not block. An entry
+ * node has other ways to reach the master in one hop, and sends only *plain* requests, which have one key.
  */
 import {
   CROSSES_DATABASES,
@@ -13,20 +14,18 @@ import {
 } from '../execution/command/command.ts'
 import type {Request} from '../../resp/request.ts'
 
-const NEVER_PLAIN = IS_BLOCKING | IS_TRANSACTION_CONTROL | RUNS_SCRIPT | CROSSES_DATABASES | IS_ADMIN | FORMS_KEYS
+const NEVER_ON_LANE = IS_BLOCKING | IS_TRANSACTION_CONTROL | CROSSES_DATABASES | IS_ADMIN | FORMS_KEYS
 
-/**
- * Whether a command's requests are plain. A command such as DEL is plain only with one key. The proxy's table of
- * commands is generated from this.
- */
-export function plainForm(command: Command): 'always' | 'withOneKey' | 'never' {
-  const {bits, firstKey, lastKey, keyStep, countAt, after, destination} = command
-  if ((bits & (USES_DATABASE | NEVER_PLAIN)) !== USES_DATABASE || firstKey !== 1) return 'never'
-  if (countAt !== 0 || after !== '' || destination !== null) return 'never'
-  return lastKey === 1 ? 'always' : lastKey === -1 && keyStep === 1 && command.acceptsArity(2) ? 'withOneKey' : 'never'
+/** True if the command takes a lane when its keys have one bucket. The proxy's table of commands is made from this. */
+export function takesLane({bits, firstKey, after, destination}: Command): boolean {
+  // A proxy knows only the keys that have fixed places, or follow their count.
+  const hasKnownKeys = firstKey !== 0 && after === '' && destination === null
+  return hasKnownKeys && (bits & (USES_DATABASE | NEVER_ON_LANE)) === USES_DATABASE
 }
 
 export function isPlain(command: Command, {argc}: Request): boolean {
-  const form = plainForm(command)
-  return form === 'always' ? command.acceptsArity(argc) : form === 'withOneKey' && argc === 2
+  const {bits, firstKey, lastKey, keyStep, countAt} = command
+  if (!takesLane(command) || (bits & RUNS_SCRIPT) !== 0) return false
+  if (firstKey !== 1 || countAt !== 0 || !command.acceptsArity(argc)) return false
+  return lastKey === 1 || (lastKey === -1 && keyStep === 1 && argc === 2)
 }

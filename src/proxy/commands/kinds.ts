@@ -5,6 +5,9 @@
  */
 import {KIND_TABLE} from './kind-table.ts'
 import {WAKING_COMMANDS} from '../../protocol/spread-rules.ts'
+import {keyPlaces, type KeyPlaces} from '../../client/commands/key-positions.ts'
+import {keyBucket} from '../../base/crc16.ts'
+import {parseSafeInteger} from '../../base/numbers.ts'
 import type {Request} from '../../resp/request.ts'
 
 /**
@@ -42,9 +45,11 @@ export interface KnownCommand {
   readonly kind: Kind
   /** A script can return any error, so the proxy cannot infer the node's state from its errors. */
   readonly isScript: boolean
-  /** Whether the command's requests are plain, and so may take a lane (core/routing/plain.ts). */
-  readonly plain: 'always' | 'withOneKey' | 'never'
+  /** Where its keys are, if it may take a lane (core/routing/plain.ts). */
+  readonly laneKeys: KeyPlaces | null
   readonly mayWake: boolean
+  /** True if it writes, and its reply is a number, an id or OK. SET with GET is the exception. */
+  readonly hasShortReply: boolean
   /** Null if the command has no subcommands. */
   subcommands: Map<string, KnownCommand> | null
 }
@@ -53,11 +58,14 @@ export const UNKNOWN_COMMAND: KnownCommand = {
   name: '',
   kind: 'unrepeatable',
   isScript: false,
-  plain: 'never',
+  laneKeys: null,
   mayWake: false,
+  hasShortReply: false,
   subcommands: null,
 }
 
+const SHORT_REPLY =
+  /^([lr]pushx?|[lx]trim|[sxz]add|(geo|pf)add|[lsz]rem|zremrangeby.*|[hz]?incr(by)?|decr(by)?|h?m?set|p?setex|p?expire(at)?|[hx]?del|unlink)$/
 const NAME_BYTES_MAX = 32
 /** The size of the hash table: a power of two, several times the number of commands. */
 const PLACES = 2048
@@ -72,8 +80,19 @@ export function commandOf({argc, buf, off, len}: Request): KnownCommand {
   return command.subcommands.get(buf.toString('latin1', off[1], off[1]! + len[1]!).toLowerCase()) ?? command
 }
 
-export function isPlain({plain}: KnownCommand, {argc}: Request): boolean {
-  return plain === 'always' ? argc >= 2 : plain === 'withOneKey' && argc === 2
+/** The one bucket of the request's keys, or -1 if it cannot take a lane. Its master checks that again. */
+export function laneBucketOf({laneKeys}: KnownCommand, {argc, buf, off, len}: Request): number {
+  if (laneKeys === null) return -1
+  const {first, last, step, countAt} = laneKeys
+  const counted = countAt > 0 && countAt < argc ? parseSafeInteger(buf, off[countAt]!, len[countAt]!) * step : 0
+  const end = Math.min(countAt > 0 ? countAt + counted : last < 0 ? argc + last : last, argc - 1)
+  let bucket = -1
+  for (let i = first || countAt + 1; i <= end; i += i === countAt ? 1 : step) {
+    const own = i === countAt ? bucket : keyBucket(buf, off[i]!, len[i]!)
+    if (bucket >= 0 && own !== bucket) return -1
+    bucket = own
+  }
+  return bucket
 }
 
 export function isBlocking(kind: Kind): boolean {
@@ -114,8 +133,9 @@ function fillTable(): void {
       name,
       kind: row.kind,
       isScript: 'isScript' in row,
-      plain: 'plain' in row ? row.plain : 'never',
-      mayWake: WAKING_COMMANDS.has(name),
+      laneKeys: 'takesLane' in row ? keyPlaces(name.split('|')[0]!) : null,
+      mayWake: WAKING_COMMANDS.has(name) || 'isScript' in row,
+      hasShortReply: SHORT_REPLY.test(name),
       subcommands: null,
     })),
   )

@@ -7,6 +7,7 @@ import {DATABASE_PATIENCE_MS, BUCKET_COUNT} from '../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS, type ClientLimits} from '../../protocol/client-limits.ts'
 import {SILENT_PATIENCE_MS} from '../limits.ts'
 import {Handshakes} from './handshakes.ts'
+import {DetouredScripts} from './detoured-scripts.ts'
 import type {Hello, NodeState} from '../../protocol/kvbatch.ts'
 import type {NodeStatus} from '../../protocol/proxy-talk.ts'
 
@@ -80,10 +81,11 @@ export class NodeList {
   readonly tags = new Map<number, number>()
   readonly handshakes = new Handshakes()
   /**
-   * The spread database, or null unless its plain requests may take lanes. `bucketMasters` has each bucket's master.
+   * The spread database, or null unless its requests may take lanes. `bucketMasters` has each bucket's master.
    */
   laneDatabase: number | null = null
   readonly bucketMasters = new Array<Endpoint | null>(BUCKET_COUNT).fill(null)
+  readonly detouredScripts = new DetouredScripts()
   #masters = new Map<number, Endpoint>()
   #turn = 0
 

@@ -14,11 +14,14 @@ import {ReplyMode} from './reply-mode.ts'
 import {Settings} from './settings.ts'
 import {Subscriptions} from './subscriptions.ts'
 import {Transaction} from './transaction.ts'
+import {unbundle} from './bundle.ts'
 import type {DisconnectReason, SessionHost, Task} from '../host.ts'
 import type {ClientEnd} from './client-end.ts'
 
 /** Errors that depend only on the request, so that every node would return them. */
 const MALFORMED = /^ERR (wrong number of arguments|unknown (sub)?command)/
+
+const UNKNOWN_START = '-ERR outcome unknown'
 
 /** The session, as its parts see it. */
 export interface Owner extends Task {
@@ -66,10 +69,11 @@ export class Conversation {
     const {ownReply} = request
     if (ownReply !== null && ownReply !== bytes) return this.answer(ownReply)
     const isError = bytes[from] === MINUS
-    if (isError && startsWith(bytes, from, to, '-ERR outcome unknown')) {
+    if (isError && startsWith(bytes, from, to, UNKNOWN_START)) {
       if (request.kind === 'exec' && ownReply === null && this.transaction.isAlwaysSpoiled) return this.answer(ABORTED)
       if (this.#closesInstead()) return
     }
+    if (request.bundled !== null) return this.#answerBundle(request, bytes.subarray(from, to))
     if (!this.postponed.isEmpty) return this.postponed.keepReply(Buffer.from(bytes.subarray(from, to)))
     if (isError && this.transaction.isOpen && request.kind !== 'multi' && request.kind !== 'watch')
       this.transaction.isAlwaysSpoiled ||=
@@ -79,6 +83,17 @@ export class Conversation {
     if (request.kind === 'exec') this.transaction.applySettings(this.settings, bytes, from, to)
     if (!this.replyMode.mutes(request)) this.client.write(bytes, from, to)
     this.finish(isError)
+  }
+
+  #answerBundle(bundle: QueuedRequest, reply: Buffer): void {
+    const {client, queue} = this
+    if (reply[0] !== MINUS) client.write(reply, reply.indexOf('\n') + 1, reply.length)
+    else if (startsWith(reply, 0, reply.length, UNKNOWN_START)) bundle.bundled!.forEach(() => client.write(reply))
+    else {
+      this.flight.answered(queue.shift())
+      return unbundle(queue, bundle)
+    }
+    this.finish(false)
   }
 
   /** Like `answer`, for a long reply. The pieces are not copied, so they must never change. */

@@ -13,13 +13,14 @@
  * Hot path: `npm run bench -- proxy`.
  */
 import {assert} from '../../base/assert.ts'
-import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
+import {SentBatch} from '../../client/routing/sent-batch.ts'
 import {ERR_SWAPPED} from '../../protocol/spread-rules.ts'
 import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
 import {ABORT, ABORTED, OUTCOME_UNKNOWN, PING, SPOILER, WATCH_FAILED, errorReply} from './replies.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
 import {encodeRequest} from '../../resp/request-encoder.ts'
+import type {AttemptFlags} from '../../protocol/batch-state.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {Channel, SessionHost} from '../host.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
@@ -121,7 +122,7 @@ export class Flight {
    */
   beginOnLanes(count: number, writeCount: number, stamp: number): BatchName | null {
     this.release()
-    this.mode = 'batch'
+    this.mode = this.#queue.head!.kind === 'multi' ? 'transaction' : 'batch'
     this.pausedCount = 0
     if (writeCount === 0) return null
     this.#batch.begin({count, writeCount, stamp, tag: SPREAD_TAG}, this.#host.clock.realMs)
@@ -129,6 +130,7 @@ export class Flight {
   }
 
   lostOnLanes(): void {
+    this.isMultiRepeated = this.mode === 'transaction'
     this.#batch.lost()
   }
 
@@ -207,6 +209,10 @@ export class Flight {
 
   /** Numbers a batch for the requests at the head of the queue. Returns false if they need no batch. */
   #beginBatch(route: Route, kind: Kind): boolean {
+    if (this.#queue.head!.bundled !== null) {
+      this.#number(route, 1, 1, false)
+      return true
+    }
     if (kind === 'watch' || isBlocking(kind)) {
       this.#number(route, 1, kind === 'blockingWrite' ? 1 : 0, kind !== 'watch')
       return true
@@ -265,7 +271,7 @@ export class Flight {
         queue.rewrite(queue.unsent, PING)
         queue.unsent.ownReply = OUTCOME_UNKNOWN
       } else if (kind !== 'read') {
-        const isAlone = kind === 'watch' || isBlocking(kind)
+        const isAlone = kind === 'watch' || isBlocking(kind) || queue.unsent.bundled !== null
         if (kind === 'multi' || kind === 'quit' || (kind === 'write' && takesBatches)) return
         if (isAlone && queue.sentCount > 0) return
         if (hasEffect(kind) && this.#riskyCount < queue.sentCount) return

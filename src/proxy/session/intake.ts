@@ -5,19 +5,20 @@
  *
  * Hot path: `npm run bench -- proxy`.
  */
+import {crc32} from 'node:zlib'
 import {SHARED_READ_BYTES} from '../../constants.ts'
 import {putBackFor} from '../../protocol/put-back.ts'
 import {releaseRequest, type Request} from '../../resp/request.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
-import {UNKNOWN_COMMAND, commandOf, isBlocking, isPlain, type KnownCommand} from '../commands/kinds.ts'
+import {UNKNOWN_COMMAND, commandOf, isBlocking, laneBucketOf, type KnownCommand} from '../commands/kinds.ts'
 import {OK, PING, SPOILER, errorReply} from './replies.ts'
 import {QueuedRequest, type RequestQueue} from './request-queue.ts'
-import {keyBucket} from '../../base/crc16.ts'
 import {encodeRequest} from '../../resp/request-encoder.ts'
 import type {Counts} from '../host.ts'
 import type {ReplyMode} from './reply-mode.ts'
 
 const STAR = 42
+const LETTER_G = 103
 /** An argument is truncated to this length when it is compared with a keyword or quoted in an error. */
 const WORD_BYTES_MAX = 128
 const NOTHING = Buffer.alloc(0)
@@ -78,7 +79,9 @@ export class Intake {
     if (command.name === 'client|reply' && request.argc === 3) return this.#setReplyMode(command, request)
     if (command.kind === 'refused') return void this.#addOwn(SPOILER, refusalOf(command, request))
     const queued = this.#add(command, request, bytes, at)
-    if (isPlain(command, request)) queued.bucket = keyBucket(request.buf, request.off[1]!, request.len[1]!)
+    queued.bucket = laneBucketOf(command, request)
+    if (command.isScript && queued.bucket >= 0)
+      queued.scriptHash = crc32(request.buf.subarray(request.off[1], request.off[1]! + request.len[1]!))
     if (command.kind !== 'read') this.#refine(queued, request)
   }
 
@@ -107,6 +110,7 @@ export class Intake {
   #refine(queued: QueuedRequest, request: Request): void {
     const {kind, name} = queued.command
     if (kind === 'write') {
+      queued.mayJoinBundle = queued.command.hasShortReply && queued.bucket >= 0 && !(name === 'set' && mayGet(request))
       if (name === 'copy' && hasWord(request, 3, 'DB')) queued.kind = 'unrepeatable'
     } else if (kind === 'setting' || kind === 'subscribe') queued.words = wordsOf(request)
     else if (isBlocking(kind)) {
@@ -139,6 +143,11 @@ function wordAt({argc, buf, off, len}: Request, i: number): string {
 
 function wordsOf({argc, buf, off, len}: Request): string[] {
   return off.slice(0, argc).map((from, i) => buf.toString('latin1', from, from + Math.min(len[i]!, SHARED_READ_BYTES)))
+}
+
+function mayGet({argc, buf, off}: Request): boolean {
+  for (let i = 3; i < argc; i++) if ((buf[off[i]!]! | 32) === LETTER_G) return true
+  return false
 }
 
 function hasWord(request: Request, first: number, word: string): boolean {

@@ -1,9 +1,10 @@
 /**
- * Sends a client's plain requests for the spread database straight to their masters (tunnel/lane-batch.ts). The client
- * has no other requests in flight meanwhile. Requests that a lane cannot answer go through the client's own node:
+ * Sends a client's requests for the spread database straight to their masters (tunnel/lane-batch.ts), if each has one
+ * bucket. A transaction travels alone, as one request. The client has no other requests in flight meanwhile. Requests
+ * that a lane cannot answer go through the client's own node:
  *
  *   handed back, or a lost read   only those requests, as a new flight
- *   a lost write                  the whole rest of the batch, as its second attempt
+ *   a lost write, or a script     the whole rest of the batch, as its second attempt
  *
  * Hot path: `npm run bench -- route`.
  */
@@ -11,6 +12,8 @@ import {LANE_REQUEST_BYTES_MAX, Lane, LaneBatch, LaneRequest, type LaneOwner} fr
 import {ReplySplitter} from '../../tunnel/reply-splitter.ts'
 import {STREAM_IDLE_MS} from '../../tunnel/limits.ts'
 import {encodeRequest} from '../../resp/request-encoder.ts'
+import {OK, QUEUED} from './replies.ts'
+import {bundleHead} from './bundle.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'
 import type {StreamReader} from '../../tunnel/stream.ts'
 import type {SessionHost} from '../host.ts'
@@ -56,6 +59,8 @@ export class LaneFlight implements LaneOwner {
   #detoursLeft = 0
   /** The name of the last command sent on a lane, until it is reported to the client's own node. Otherwise ''. */
   #unreported = ''
+  /** If the batch is a transaction, the number of its requests before EXEC. Otherwise 0. */
+  #queuedCount = 0
 
   constructor(host: SessionHost, talk: Conversation) {
     this.#host = host
@@ -77,21 +82,45 @@ export class LaneFlight implements LaneOwner {
   }
 
   /**
-   * Sends the plain requests at the head of the queue on lanes. Returns false if the first request must go through
-   * `link` instead, which must be ready.
+   * Sends the requests at the head of the queue on lanes. Returns false if the first request must go through `link`
+   * instead, which must be ready.
    */
   begin(link: Link): boolean {
     const {queue, flight} = this.#talk
     const {nodes} = this.#host
     const batch = this.#batch
-    if (queue.head!.bucket < 0 || !this.#mayUseLanes(link)) return false
-    for (let one = queue.head; one !== null && this.#takes(one); one = one.next) {
-      batch.add(new LaneRequest(one.bytes, one.from, one.to, one.bucket, one.kind === 'write'))
+    const head = queue.head!
+    const isWide = link.endpoint.status?.hasWideLanes === true
+    const isTransaction = isWide && head.kind === 'multi'
+    if ((head.bucket < 0 && !isTransaction) || !this.#mayUseLanes(link)) return false
+    if (isWide && !this.#talk.replyMode.mutes(head) && bundleHead(queue)) return false
+    this.#queuedCount = 0
+    if (isTransaction) this.#addTransaction(head)
+    for (let one = queue.head; one !== null && this.#takes(one, isWide); one = one.next) {
+      const request = new LaneRequest(one.bytes, one.from, one.to, one.bucket, one.kind === 'write')
+      request.isScript = one.command.isScript
+      batch.add(request)
       this.#unreported = one.command.name
     }
     if (!this.isUnderWay) return false
     batch.send(flight.beginOnLanes(batch.requests.length, batch.writeCount, nodes.hello!.stamp))
     return true
+  }
+
+  /** Does nothing unless the whole transaction has arrived, and has only keys of one bucket. */
+  #addTransaction(multi: QueuedRequest): void {
+    const bucket = multi.next?.bucket ?? -1
+    if (bucket < 0 || this.#talk.transaction.isUnderWay || !this.#reaches(bucket)) return
+    const requests = [multi]
+    let one = multi.next
+    for (; one?.bucket === bucket && !one.command.isScript; one = one.next) requests.push(one)
+    if (one?.kind !== 'exec' || one.ownReply !== null) return
+    if (requests.reduce((sum, {length}) => sum + length, one.length) > LANE_REQUEST_BYTES_MAX) return
+    const bytes = Buffer.concat([...requests, one].map((own) => own.bytes.subarray(own.from, own.to)))
+    const isWrite = requests.some(({kind}) => kind === 'write')
+    this.#batch.add(new LaneRequest(bytes, 0, bytes.length, bucket, isWrite))
+    this.#queuedCount = requests.length
+    this.#unreported = 'exec'
   }
 
   #mayUseLanes(link: Link): boolean {
@@ -109,8 +138,15 @@ export class LaneFlight implements LaneOwner {
     return this.#state !== null && (settings.hasLogin || link.entry !== 'locked')
   }
 
-  #takes({bucket, length, command}: QueuedRequest): boolean {
+  #takes({bucket, length, command, scriptHash}: QueuedRequest, isWide: boolean): boolean {
+    const {nodes, clock} = this.#host
     if (bucket < 0 || length > LANE_REQUEST_BYTES_MAX || !this.#batch.takes(bucket, command.mayWake)) return false
+    if (!isWide && command.laneKeys!.first !== 1) return false
+    if (command.isScript && nodes.detouredScripts.has(scriptHash, clock.nowMs)) return false
+    return this.#reaches(bucket)
+  }
+
+  #reaches(bucket: number): boolean {
     const master = this.#host.nodes.bucketMasters[bucket] ?? null
     return master !== null && master.isAlive && this.#host.tunnelTo(master) !== null
   }
@@ -142,7 +178,8 @@ export class LaneFlight implements LaneOwner {
     for (let one = batch.nextAnswered; one !== null; one = batch.nextAnswered) {
       const {bytes, from, to, pieces} = one
       batch.dropNext()
-      this.#host.counts.laneRequests++
+      this.#host.counts.laneRequests += 1 + this.#queuedCount
+      for (let i = 0; i < this.#queuedCount; i++) talk.answer(i === 0 ? OK : QUEUED)
       if (pieces === null) talk.answer(bytes, from, to)
       else talk.answerInPieces(pieces)
     }
@@ -156,8 +193,12 @@ export class LaneFlight implements LaneOwner {
 
   #leaveToNode(rest: readonly LaneRequest[]): void {
     const {flight, queue} = this.#talk
-    this.#host.counts.retries++
-    if (rest.some(({state, isWrite}) => state === 'lost' && isWrite)) return flight.lostOnLanes()
+    const {counts, nodes, clock} = this.#host
+    counts.retries++
+    for (let [i, own] = [0, queue.head]; i < rest.length; i++, own = own!.next)
+      if (rest[i]!.isScript && rest[i]!.state === 'lost') nodes.detouredScripts.add(own!.scriptHash, clock.nowMs)
+    if (rest.some(({state, isWrite, isScript}) => state === 'lost' && (isWrite || isScript)))
+      return flight.lostOnLanes()
     flight.release()
     let unanswered = queue.head!
     for (const one of rest.slice(1)) {

@@ -251,7 +251,8 @@ export class NodeEnd implements UplinkOwner {
     const {subscriptions, settings, transaction, postponed} = this.#talk
     const request = this.#awaited
     const role = subscriptions.roleOf(start, 0, start.length, request, settings.protocol)
-    const isNeededWhole = request === null || request.putBack !== null || start[0] === MINUS || transaction.hasSettings
+    const isNeededWhole =
+      request === null || (request.putBack ?? request.bundled) !== null || start[0] === MINUS || transaction.hasSettings
     if (role !== 'message' && (role !== 'reply' || isNeededWhole || !postponed.isEmpty)) return false
     // Deliver a held pop reply first, because nothing may be written between the pieces of the streamed frame.
     this.#pop.deliver()

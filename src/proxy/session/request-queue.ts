@@ -42,8 +42,13 @@ export class QueuedRequest {
   named: {readonly name: string; attempts: number} | null = null
   /** For a blocking pop, describes how to push the element back. */
   putBack: PutBack | null = null
-  /** The bucket of a plain request's key, or -1 if the request cannot take a lane. */
+  /** The bucket of the request's keys, or -1 if it cannot take a lane. */
   bucket = -1
+  /** For a script that can: the CRC-32 of its source or name. */
+  scriptHash = 0
+  /** True for a write whose reply is short. A bundle has the requests that it stands for (bundle.ts). */
+  mayJoinBundle = false
+  bundled: readonly QueuedRequest[] | null = null
   /** The requests directly after this one that lanes have already answered. Each has its reply in `ownReply`. */
   followers: QueuedRequest[] | null = null
   next: QueuedRequest | null = null

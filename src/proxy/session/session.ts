@@ -4,7 +4,7 @@
  *   client -> Intake -> RequestQueue -> Flight -> Uplink -> node
  *   client <- ClientEnd <- Conversation <- NodeEnd <- ReplyReader <- node
  *
- * Plain requests for the spread database go to their masters through a LaneFlight instead.
+ * Requests for one bucket of the spread database go to their masters through a LaneFlight instead.
  *
  * This file joins the parts, and ends the session when the client leaves or the proxy stops. Event handlers only record
  * what has happened. `advance` acts on that afterwards, so the requests of one socket read are sent together.

@@ -19,6 +19,7 @@ export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
     isCutOff: cluster !== null && !cluster.isGone && cluster.now > cluster.gate.leaseUntil + OUT_OF_TOUCH_MS,
     limits: host.clientLimits ?? DEFAULT_CLIENT_LIMITS,
     laneDatabase: databases.forwarding?.laneDatabase ?? null,
+    hasWideLanes: databases.hasCommits,
   }
 }
 

@@ -75,6 +75,13 @@ export class Scripting<Caller> {
       : undefined
   }
 
+  /** True if the script has been in the catalog for so long that every node has it. */
+  isEverywhere(sha: string): boolean {
+    const shared = this.catalog.scripts.get(sha)
+    if (shared === undefined || shared.isLoaded) return shared !== undefined
+    return this.cache.get(sha) !== undefined && this.newSourceOf(sha) === undefined
+  }
+
   /** Caches a script that another node is about to get. That node reports the error if it does not compile. */
   keep(source: Buffer): void {
     if (source.length > SCRIPT_BYTES_MAX) return

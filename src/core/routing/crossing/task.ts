@@ -18,6 +18,8 @@ export interface CrossingRequest {
   /** One command, or the queue of a transaction. The requests have their own bytes. */
   commands: readonly QueuedCommand[]
   readonly isTransaction: boolean
+  /** True if the commands are a pipeline, which runs as if it were a transaction (bundled.ts). */
+  readonly isBundle?: boolean
   readonly database: number
   /** True if CLIENT CACHING applies to the request. */
   readonly isExcepted: boolean
@@ -66,7 +68,7 @@ export interface Task extends ScriptTries {
 /** The plan for the task's next try. `context` is that of its client. */
 export function planOfTask(context: Context, engine: ForwardingEngine, task: Task, mayPeek: boolean): Plan {
   const {session} = context
-  const {commands, isTransaction} = task.request
+  const {commands, isTransaction, isBundle} = task.request
   let count = 0
   const planner: RequestPlanner = {
     engine,
@@ -82,7 +84,7 @@ export function planOfTask(context: Context, engine: ForwardingEngine, task: Tas
   }
   // Tracking records a call's keys under one bucket.
   const masters = mayPeek && session.tracking === null ? engine.cluster?.map.master : undefined
-  const plan = isTransaction ? queuePlan(planner, commands) : commandPlan(planner, commands[0]!, masters)
+  const plan = isTransaction || isBundle ? queuePlan(planner, commands) : commandPlan(planner, commands[0]!, masters)
   return task.holdsFirst ? afterHolding(task, plan) : plan
 }
 

@@ -224,6 +224,12 @@ export class Forwarder implements Router, Addressee {
     return DONE
   }
 
+  /** For the only request of another sender's batch, after `pass`. */
+  runBundle(bundle: CrossingRequest): number {
+    this.#replies.start()
+    return this.#cross(bundle)
+  }
+
   takeOver(database: number, requests: readonly Request[]): void {
     const {table, databases} = this.#engine
     for (const request of requests)

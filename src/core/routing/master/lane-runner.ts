@@ -3,23 +3,31 @@
  * of an ordinary batch, so later attempts find their receipts. A request that cannot run here is handed back, and so
  * are the later ones for its bucket. The lane stays open.
  *
+ * A transaction counts as one request, from MULTI to EXEC, and gets only the reply of EXEC.
+ *
  * Hot path: `npm run bench -- spread`.
  */
-import {keyBucket} from '../../../base/crc16.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {isOutside} from '../../../record/receipt.ts'
 import {HANDED_BACK, LaneHeader, isHandedBack} from '../../../tunnel/lane-header.ts'
 import {isSurelyPermitted} from '../../execution/admission/guard.ts'
 import {DONE, ELSEWHERE, PARKED} from '../../execution/context.ts'
-import {NO_BUCKET} from '../../execution/session/session.ts'
-import {isPlain} from '../plain.ts'
+import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
+import {takesLane} from '../plain.ts'
 import {notifiesOfWrites} from '../waking.ts'
 import {BatchRunner, type BatchSource} from './batch-runner.ts'
+import {IS_TRANSACTION_CONTROL, RUNS_SCRIPT, type Command} from '../../execution/command/command.ts'
+import {spreadBucketOf} from '../../execution/database/spread-buckets.ts'
+import {bothBuckets} from '../../execution/database/key-buckets.ts'
+import {scriptName} from '../../execution/database/strays.ts'
+import {endTransaction} from '../../execution/admission/transaction-queue.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {ClientConnection} from '../host.ts'
+import type {ClientConnection, ForwardingEngine} from '../host.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
+
+const PLUS = 43
 
 export class LaneRunner implements BatchSource {
   readonly #dispatch: Dispatch
@@ -36,6 +44,10 @@ export class LaneRunner implements BatchSource {
   #writeEnd = 0
   /** The buckets for which this batch has handed a request back. */
   #handedBack: Set<number> | null = null
+  /** True once the batch has had a request without one bucket. All later ones are then handed back. */
+  #isSpoiled = false
+  /** The bucket of the open transaction, or MANY_BUCKETS if it will be handed back. Null outside a transaction. */
+  #queuedBucket: number | null = null
 
   constructor(
     dispatch: Dispatch,
@@ -67,6 +79,7 @@ export class LaneRunner implements BatchSource {
     this.#next = 0
     this.#bucket = NO_BUCKET
     this.#handedBack = null
+    this.#isSpoiled = false
     return lane.batch === 0 || isOutside(lane.session) === this.#isOfProxy
   }
 
@@ -83,23 +96,47 @@ export class LaneRunner implements BatchSource {
 
   /** Like `Engine.execute`, but never returns ELSEWHERE. */
   execute(request: Request, out: ReplyWriter): number {
-    let verdict = this.#tryToRun(request, out)
-    if (verdict === ELSEWHERE) {
-      this.split(out)
-      verdict = DONE
-    }
-    if (verdict !== PARKED) this.#next++
-    return verdict
+    const command = this.#dispatch.engine.table.resolve(request)
+    const isControl = command !== null && (command.bits & IS_TRANSACTION_CONTROL) !== 0
+    if (this.#queuedBucket === null ? isControl && command.fullName === 'multi' : command?.fullName !== 'exec')
+      return this.#queue(command, request, out)
+    const bucket = this.#queuedBucket ?? this.#bucketOf(command, request)
+    this.#isSpoiled ||= bucket < 0
+    const verdict = this.#isSpoiled ? ELSEWHERE : this.#tryToRun(command!, request, bucket, out)
+    if (verdict === PARKED) return verdict
+    this.#queuedBucket = null
+    this.#next++
+    if (verdict !== ELSEWHERE) return verdict
+    this.split(out)
+    return DONE
   }
 
-  #tryToRun(request: Request, out: ReplyWriter): number {
-    const {argc, buf, off, len} = request
-    if (argc < 2) return ELSEWHERE
-    const bucket = request.tag === SPREAD_TAG && request.bucket >= 0 ? request.bucket : keyBucket(buf, off[1]!, len[1]!)
+  /** Negative if the request may not travel on a lane. */
+  #bucketOf(command: Command | null, request: Request): number {
+    const fits = command !== null && takesLane(command) && command.acceptsArity(request.argc)
+    return fits ? spreadBucketOf(command, request) : MANY_BUCKETS
+  }
+
+  /** Runs MULTI, or queues a command. If one is refused, the client's own node must do that, in its place. */
+  #queue(command: Command | null, request: Request, out: ReplyWriter): number {
+    const before = this.#queuedBucket
+    // A script may turn out to need another bucket, and the commands before it could then not be undone.
+    const own = before === null ? NO_BUCKET : runsScript(command) ? MANY_BUCKETS : this.#bucketOf(command, request)
+    const bucket = before === null ? NO_BUCKET : own < 0 ? MANY_BUCKETS : bothBuckets(before, own)
+    const start = out.pos
+    if (before === null) this.#enter(NO_BUCKET, 0, 0)
+    const isRun = bucket !== MANY_BUCKETS && this.#mayRun(command!, request, false)
+    if (isRun && this.run(request, out) === PARKED) return PARKED
+    this.#queuedBucket = isRun && out.buf[start] === PLUS ? bucket : MANY_BUCKETS
+    out.rewind(start)
+    return DONE
+  }
+
+  #tryToRun(command: Command, request: Request, bucket: number, out: ReplyWriter): number {
     const position = this.#lane.positions[this.#next]!
     const writeEnd = this.#lane.writeEnds[this.#next]!
     if (bucket !== this.#bucket || writeEnd !== this.#writeEnd) this.#enter(bucket, position, writeEnd)
-    if (this.#handedBack?.has(bucket) || !this.#mayRun(request, writeEnd > 0)) return ELSEWHERE
+    if (this.#handedBack?.has(bucket) || !this.#mayRun(command, request, writeEnd > 0)) return ELSEWHERE
     if (writeEnd === 0) return this.run(request, out)
     this.#runner.skipTo(position)
     const start = out.pos
@@ -128,7 +165,7 @@ export class LaneRunner implements BatchSource {
    * Returns false if the request must be handed back. That includes a request that would be refused, because the
    * client's own node refuses and logs it.
    */
-  #mayRun(request: Request, hasWrites: boolean): boolean {
+  #mayRun(command: Command, request: Request, hasWrites: boolean): boolean {
     const {engine} = this.#dispatch
     const {session} = this.#connection
     if (engine.isLoading || engine.pause.isRefusing || !engine.databases.of(session.database).isSpread) return false
@@ -137,8 +174,8 @@ export class LaneRunner implements BatchSource {
     // Hand back writes that cause notifications, because only the client's own node keeps those in order.
     if (hasWrites && notifiesOfWrites(engine)) return false
     if (!this.#isOfProxy) return true
-    const command = engine.table.find(request)
-    return command !== null && isPlain(command, request) && isSurelyPermitted(engine, session, command, request)
+    if (runsScript(command) && !isSettled(engine, {command, request})) return false
+    return isSurelyPermitted(engine, session, command, request)
   }
 
   /** Hands back the WAITING request, whose job was cancelled without any change. */
@@ -159,8 +196,24 @@ export class LaneRunner implements BatchSource {
   }
 
   split(out: ReplyWriter): void {
+    const {session} = this.#connection
+    session.strayed = null
+    if (session.inTransaction) endTransaction({session, effects: this.#dispatch.engine.effects})
     this.#handedBack ??= new Set()
     this.#handedBack.add(this.#bucket)
     out.raw(HANDED_BACK)
   }
+}
+
+function runsScript(command: Command | null): boolean {
+  return command !== null && (command.bits & RUNS_SCRIPT) !== 0
+}
+
+/**
+ * A script that other nodes may lack must pass its client's node, which keeps it for the next EVALSHA
+ * (spread/new-scripts.ts). Below feature level 10, only that node keeps a client's messages in order.
+ */
+function isSettled({scripting, databases}: ForwardingEngine, queued: QueuedCommand): boolean {
+  if (!databases.hasCommits) return false
+  return queued.command.fullName.startsWith('fcall') || scripting.isEverywhere(scriptName(queued))
 }
