@@ -39,6 +39,8 @@ export const MANY_BUCKETS_MIN = 2000
 /** A try keeps that many buckets from other clients for at most this long, unless it gets the rest too. */
 const GIVE_WAY_MS = 200
 const SWEEPS_MAX = 10
+/** A vote before all buckets are held saves a round trip, but must prepare the unchanged buckets too. */
+const EARLY_VOTE_BUCKETS_MAX = 8
 
 /** For each tunnel, the last ticket that its master has reported. */
 const TICKETS = new WeakMap<Carrier, number>()
@@ -182,7 +184,8 @@ export class Try implements LinkOwner {
     if (this.#failure !== null) return
     this.holdsAll = this.#hasAll || (!isFirst && this.#linkOf.size === knownCount)
     // A reader has nothing to prepare, so its vote must come after all its buckets are held.
-    this.#hasVoted = isLast && (mayWrite || this.holdsAll || this.#isPeek)
+    const votesEarly = mayWrite && this.#linkOf.size <= EARLY_VOTE_BUCKETS_MAX
+    this.#hasVoted = isLast && (votesEarly || this.holdsAll || this.#isPeek)
     const vote = this.#hasVoted ? this.#voteFlags : null
     for (const link of this.links) {
       const isUsed = asksAll || link.isNew || link.calls.length > 0 || link.askedCount < link.buckets.length
