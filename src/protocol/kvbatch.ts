@@ -99,8 +99,12 @@ export function parseHello(text: string): Hello {
 
 /** The text of the error. It names the retry session, which a script that returns an error of its own cannot know. */
 export function handBackText(session: string, {reason, stamp, tag, rephrased, isPartial}: HandBack): string {
-  const text = `${HAND_BACK_WORD} ${hexOf(session)} ${reason}${isPartial ? '+' : ''} ${stamp} ${tag}`
+  const text = `${handBackStart(session)} ${reason}${isPartial ? '+' : ''} ${stamp} ${tag}`
   return rephrased === undefined ? text : `${text} ${rephrased.toString('base64')}`
+}
+
+export function handBackStart(session: string): string {
+  return `${HAND_BACK_WORD} ${hexOf(session)}`
 }
 
 /** Null: the error is the request's own reply. */

@@ -215,6 +215,8 @@ export class Lane {
   readonly stream: Stream
   /** The batch's requests on this lane, in the order in which they are sent and answered. */
   requests: LaneRequest[] = []
+  /** The batch's retry session. Empty if no request writes, so that running a script again does no harm. */
+  session = ''
   readonly #batch: LaneBatch
   #next = 0
 
@@ -224,6 +226,7 @@ export class Lane {
   }
 
   send(name: BatchName | null): void {
+    this.session = name?.session ?? ''
     HEADER.pos = 0
     writeLaneHeader(HEADER, name, this.requests)
     this.stream.send(HEADER.buf, 0, HEADER.pos)
@@ -233,7 +236,7 @@ export class Lane {
   replies(bytes: Buffer, from: number, to: number): void {
     if (this.requests.length === 0) return
     const request = this.#take()
-    if (isHandedBack(bytes, from)) this.#batch.settle(request, request.isScript ? 'lost' : 'back')
+    if (isHandedBack(bytes, from, request.isScript ? this.session : '')) this.#batch.settle(request, 'back')
     else this.#batch.answer(request, bytes, from, to)
   }
 

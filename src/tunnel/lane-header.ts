@@ -9,18 +9,17 @@
  *    24        for each request: its position (u16), and the position after the last write to its bucket (u16)
  *
  * A bucket's requests up to its last write are sent consecutively. All others keep their order, and have zero as that
- * second number. Each request gets its reply, or HANDED_BACK if it has not run.
+ * second number. Each request gets its reply, or a hand-back if it has not run.
  */
 import {latin1, writeLatin1} from '../base/latin1.ts'
-import {HAND_BACK_WORD} from '../protocol/kvbatch.ts'
+import {HAND_BACK_WORD, handBackStart} from '../protocol/kvbatch.ts'
 import {SESSION_ID_BYTES} from '../record/receipt.ts'
 import {TUNNEL_SESSION_REQUESTS} from './limits.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 
 export const CONTROL_LANE = 'l'
-/** The reply for a request that has not run. A script can return it too, so its sender must look for a receipt. */
-export const HANDED_BACK = Buffer.from(`-${HAND_BACK_WORD}\r\n`)
 
+const HANDED_BACK = Buffer.from(`-${HAND_BACK_WORD}`)
 const START = Buffer.from(`*3\r\n$0\r\n\r\n$1\r\n${CONTROL_LANE}\r\n`)
 const BATCH_AT = 12
 const STAMP_AT = 16
@@ -57,9 +56,16 @@ export function writeLaneHeader(out: ReplyWriter, name: BatchName | null, places
   out.bulk(BODY, 0, at, VIEW)
 }
 
-export function isHandedBack(bytes: Buffer, from: number): boolean {
+/** The reply for a request that has not run. `session` is that of the header, or empty. */
+export function writeHandBack(out: ReplyWriter, session: string): void {
+  out.error(handBackStart(session))
+}
+
+/** For a script, which can return any text, pass the batch's session. It cannot know that. */
+export function isHandedBack(bytes: Buffer, from: number, session = ''): boolean {
   for (let i = 0; i <= HAND_BACK_WORD.length; i++) if (bytes[from + i] !== HANDED_BACK[i]) return false
-  return true
+  const text = session && handBackStart(session)
+  return bytes.toString('latin1', from + 1, from + 1 + text.length) === text
 }
 
 /** A lane header as the master reads it. Hot path: one object is reused for every batch. */

@@ -11,7 +11,7 @@ import {waitFor} from '../support/wait.ts'
 import {pipeline} from './proxy-process.ts'
 import {sha1} from '../../src/base/sha1.ts'
 import {HAND_BACK_WORD} from '../../src/protocol/kvbatch.ts'
-import {Flight} from '../../src/proxy/session/flight.ts'
+import {Lane} from '../../src/tunnel/lane-batch.ts'
 import type {Channel, ChannelListener} from '../../src/proxy/host.ts'
 import type {Endpoint} from '../../src/proxy/nodes/node-list.ts'
 
@@ -170,7 +170,7 @@ async function runsOfImpostor(steps: number): Promise<unknown> {
   await pipeline(admin, ['SCRIPT', 'LOAD', source])
   const client = await connectTo(port, 'PING')
   expect(await client.call('EVALSHA', sha1(source), 1, 'a')).toBe(`-${HAND_BACK_WORD} now\r\n`)
-  expect(proxy.counts.retries).toBeGreaterThan(0)
+  expect(proxy.counts.laneRequests + proxy.counts.retries).toBeGreaterThan(0)
   return (await pipeline(admin, 'GET a'))[0]
 }
 
@@ -179,11 +179,22 @@ test.each([1, 10_000_000])('a script of %i steps that returns the text of a hand
 })
 
 test('with the planted bug of believing such a script, it runs twice', async () => {
-  const planted = vi.spyOn(Flight.prototype, 'lostOnLanes').mockImplementation(function (this: Flight) {
-    this.release()
+  const {send} = Lane.prototype
+  const planted = vi.spyOn(Lane.prototype, 'send').mockImplementation(function (this: Lane, name) {
+    send.call(this, name)
+    this.session = ''
   })
   onTestFinished(() => planted.mockRestore())
   expect(await runsOfImpostor(1)).toBe('2')
+})
+
+test('a script that its user may not run gets the error of a node', async () => {
+  const {port, admin} = await start()
+  await pipeline(admin, ['SCRIPT', 'LOAD', 'return 1'])
+  const client = await connectTo(port, 'AUTH app pw')
+  expect(await firstWords(client, `EVALSHA ${sha1('return 1')} 1 b;INCR b;EVALSHA ${sha1('')} 1 a`, 3)).toBe(
+    '-NOPERM -NOPERM -NOSCRIPT',
+  )
 })
 
 test('the requests after a script see what it has written to another bucket', async () => {

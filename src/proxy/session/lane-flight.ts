@@ -4,7 +4,7 @@
  * that a lane cannot answer go through the client's own node:
  *
  *   handed back, or a lost read   only those requests, as a new flight
- *   a lost write, or a script     the whole rest of the batch, as its second attempt
+ *   a lost write                  the whole rest of the batch, as its second attempt
  *
  * Hot path: `npm run bench -- route`.
  */
@@ -196,9 +196,8 @@ export class LaneFlight implements LaneOwner {
     const {counts, nodes, clock} = this.#host
     counts.retries++
     for (let [i, own] = [0, queue.head]; i < rest.length; i++, own = own!.next)
-      if (rest[i]!.isScript && rest[i]!.state === 'lost') nodes.detouredScripts.add(own!.scriptHash, clock.nowMs)
-    if (rest.some(({state, isWrite, isScript}) => state === 'lost' && (isWrite || isScript)))
-      return flight.lostOnLanes()
+      if (rest[i]!.isScript && rest[i]!.state === 'back') nodes.detouredScripts.add(own!.scriptHash, clock.nowMs)
+    if (rest.some(({state, isWrite}) => state === 'lost' && isWrite)) return flight.lostOnLanes()
     flight.release()
     let unanswered = queue.head!
     for (const one of rest.slice(1)) {

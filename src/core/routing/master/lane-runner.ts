@@ -10,7 +10,7 @@
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {isOutside} from '../../../record/receipt.ts'
-import {HANDED_BACK, LaneHeader, isHandedBack} from '../../../tunnel/lane-header.ts'
+import {LaneHeader, isHandedBack, writeHandBack} from '../../../tunnel/lane-header.ts'
 import {isSurelyPermitted} from '../../execution/admission/guard.ts'
 import {DONE, ELSEWHERE, PARKED} from '../../execution/context.ts'
 import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
@@ -142,7 +142,7 @@ export class LaneRunner implements BatchSource {
     const start = out.pos
     const verdict = this.#runner.execute(request, out)
     // The runner writes its own hand-back if there is no room for the retry session. Replace it with the lane's.
-    if (out.pos === start || !isHandedBack(out.buf, start)) return verdict
+    if (out.pos === start || !isHandedBack(out.buf, start, this.#lane.session)) return verdict
     out.rewind(start)
     return ELSEWHERE
   }
@@ -201,7 +201,7 @@ export class LaneRunner implements BatchSource {
     if (session.inTransaction) endTransaction({session, effects: this.#dispatch.engine.effects})
     this.#handedBack ??= new Set()
     this.#handedBack.add(this.#bucket)
-    out.raw(HANDED_BACK)
+    writeHandBack(out, this.#lane.session)
   }
 }
 
