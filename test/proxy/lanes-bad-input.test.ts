@@ -10,6 +10,7 @@ import {rssBytes} from '../support/process-memory.ts'
 import {withConnection} from '../support/raw-connection.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 import {CountingLoad, ProxyProcess, pipeline, startNodes} from './proxy-process.ts'
+import {sha1} from '../../src/base/sha1.ts'
 import type {ProcessCluster} from '../e2e/support/processes.ts'
 
 const MB = 1024 * 1024
@@ -46,6 +47,44 @@ test('300 users keep to their own keys, also when a master dies', LONG, async ()
     await Promise.all([...done, round === 2 && Promise.race(done).then(() => cluster.nodes[1]!.kill())])
   }
   expect(await proxy.metric(ON_LANES)).toBeGreaterThan(4 * users.length)
+})
+
+test('bundles, scripts and transactions run once and in order while each node is killed', LONG, async () => {
+  const {cluster, proxy} = await start()
+  const script = "return redis.call('INCR', KEYS[1])"
+  await pipeline(await proxy.client(), ['SCRIPT', 'LOAD', script])
+  const [rounds, keys] = [[0, 0, 0], Array.from({length: 20}, (_, i) => i)]
+  const kinds: ((key: number) => string[])[] = [
+    (key) => [`RPUSH list:${key} x`],
+    (key) => [`EVALSHA ${sha1(script)} 1 script:${key}`],
+    (key) => ['MULTI', `INCR {tag${key}}a`, `INCR {tag${key}}b`, 'EXEC'],
+  ]
+  let isOver = false
+  const writers = kinds.map(async (requestsFor, kind) => {
+    for (const client = await proxy.client(); !isOver; rounds[kind]!++) {
+      const replies = (await pipeline(client, ...keys.flatMap(requestsFor))).flat()
+      expect(new Set(replies.filter((one) => one !== 'OK' && one !== 'QUEUED'))).toEqual(
+        new Set([`${rounds[kind]! + 1}`]),
+      )
+    }
+  })
+  const read = async (): Promise<void> => {
+    for (const client = await proxy.client(); !isOver;) {
+      const [later] = await pipeline(client, 'LLEN list:19')
+      expect(Number((await pipeline(client, 'LLEN list:0'))[0])).toBeGreaterThanOrEqual(Number(later))
+    }
+  }
+  const clients = Promise.all([...writers, read()])
+  for (const node of cluster.nodes) {
+    const before = [...rounds]
+    await Promise.race([clients, waitFor('all go on', () => rounds.every((now, i) => now > before[i]! + 3))])
+    await node.kill()
+    await node.start(cluster.ports)
+    await cluster.settled(2)
+  }
+  isOver = true
+  await clients
+  expect(await proxy.metric(ON_LANES)).toBeGreaterThan(rounds[2]! * keys.length)
 })
 
 test('small requests go on beside a reply of 100 MB from their bucket', LONG, async () => {
