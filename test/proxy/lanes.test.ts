@@ -220,6 +220,14 @@ test('a long pipeline of pushes is one transaction, unless one of them is refuse
   expect(await transactions()).toBe('1')
 })
 
+test.each(['BRPOP q 0', 'BRPOP other q 0'])('%s is served between the pushes of a long pipeline', async (pop) => {
+  const {port, admin} = await start()
+  const popped = pipeline(await connectTo(port), pop)
+  await waitFor('it has blocked', async () => (await admin.call('INFO', 'clients')).includes('blocked_clients:1'))
+  await pipeline(await connectTo(port, 'PING'), ...PUSHES, 'LPUSH q a', 'RPUSH elsewhere x', 'LPUSH q b', 'LTRIM q 0 0')
+  expect(await popped).toEqual([['q', 'a']])
+})
+
 test('CLIENT LIST, MONITOR, the slow log and CLIENT KILL know the client of a lane', async () => {
   const {proxy, port, admin} = await start()
   const client = await connectTo(port, 'CLIENT SETNAME shop')

@@ -59,6 +59,7 @@ export interface CommitsPort {
   /** Any node's clients that block on this node's keys and on others. */
   readonly sleepers: {
     readonly keyCount: number
+    isWaitedFor(name: string): boolean
     comesBefore(key: Buffer, blocked: BlockedRequest): boolean
     wakeAll(): void
   }

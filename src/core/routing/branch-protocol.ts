@@ -52,6 +52,9 @@ export const CLOCK_TOLERANCE_MS = 250
 export const AWAITS_COPIES = 256
 /** The branch also holds all that its master serves. The answer is `clock,count,bucket`: how many, and one of them. */
 export const TAKES_ALL = 512
+/** The calls are a pipeline, between whose commands a blocked client would be served. One for its key fails. */
+export const OF_BUNDLE = 1024
+export const ERR_BUNDLE = 'ERR these requests must be sent one by one'
 
 /** The flags of VOTE. HOLDS_ALL: every branch had all its buckets before this vote was asked for. */
 export const HOLDS_ALL = 1

@@ -94,6 +94,10 @@ export class Sleepers {
     return this.#keys.size
   }
 
+  isWaitedFor(name: string): boolean {
+    return this.#keys.has(name)
+  }
+
   /** True if a sleeper should get the key's data before this request. Plain readers of a stream take nothing. */
   comesBefore(name: Buffer, {type, group, since}: BlockedRequest): boolean {
     const key = this.#keys.size === 0 ? undefined : this.#keys.get(name.toString('latin1'))

@@ -151,6 +151,11 @@ export class Blocking {
     return this.#blocked.keys()
   }
 
+  /** `name` is in Latin-1. */
+  isWaitedFor(name: string): boolean {
+    return this.#keys.has(name)
+  }
+
   has(session: Session): boolean {
     return this.#blocked.has(session)
   }

@@ -6,11 +6,10 @@ import {isSurelyPermitted} from '../../execution/admission/guard.ts'
 import {RUNS_SCRIPT} from '../../execution/command/command.ts'
 import {keysRefusal} from '../../execution/database/spread-buckets.ts'
 import {takesLane} from '../plain.ts'
+import {ERR_BUNDLE} from '../branch-protocol.ts'
 import type {QueuedCommand, Session} from '../../execution/session/session.ts'
 import type {ForwardingEngine} from '../host.ts'
 import type {CrossingRequest} from './task.ts'
-
-export const ERR_BUNDLE = 'ERR these requests must be sent one by one'
 
 export function isBundle({table}: ForwardingEngine, request: Request): boolean {
   const {argc, buf, off, len} = request

@@ -20,9 +20,9 @@ export function commandPlan(p: RequestPlanner, queued: QueuedCommand, masters?: 
 }
 
 /** Commands that follow each other and need only one round share it. */
-export function* queuePlan(outer: RequestPlanner, queue: readonly QueuedCommand[]): Plan {
+export function* queuePlan(outer: RequestPlanner, queue: readonly QueuedCommand[], moreFlags: number): Plan {
   const p = {...outer, isAlone: false}
-  const flags = NEEDS_ROOM | (p.proto === 3 ? IN_RESP3 : 0)
+  const flags = moreFlags | NEEDS_ROOM | (p.proto === 3 ? IN_RESP3 : 0)
   const replies: Buffer[] = []
   let steps: Step[] = []
   function* runSteps(isLast: boolean): Plan<void> {

@@ -2,8 +2,8 @@
 import {temporaryKey} from '../../../base/receipt-key.ts'
 import {keyOfBucket} from '../../../protocol/migration.ts'
 import {denial, userOf} from '../../execution/admission/guard.ts'
-import {requestRefusal, spreadBucketOf} from '../../execution/database/spread-buckets.ts'
-import {NEEDS_ROOM} from '../branch-protocol.ts'
+import {requestRefusal, spreadBucketOf, KEYLESS_BUCKET} from '../../execution/database/spread-buckets.ts'
+import {NEEDS_ROOM, OF_BUNDLE} from '../branch-protocol.ts'
 import {commandPlan, queuePlan, type RequestPlanner} from './request-plans.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Context} from '../../execution/context.ts'
@@ -84,11 +84,16 @@ export function planOfTask(context: Context, engine: ForwardingEngine, task: Tas
   }
   // Tracking records a call's keys under one bucket.
   const masters = mayPeek && session.tracking === null ? engine.cluster?.map.master : undefined
-  const plan = isTransaction || isBundle ? queuePlan(planner, commands) : commandPlan(planner, commands[0]!, masters)
+  const plan =
+    isTransaction || isBundle
+      ? queuePlan(planner, commands, isBundle ? OF_BUNDLE : 0)
+      : commandPlan(planner, commands[0]!, masters)
   return task.holdsFirst ? afterHolding(task, plan) : plan
 }
 
 function* afterHolding({home, buckets, inWay, takesAll, mayWrite}: Task, plan: Plan): Plan {
+  // Tries that hold everything queue for one bucket first. Otherwise each would get a part, and wound the others.
+  if (takesAll) inWay.add(KEYLESS_BUCKET)
   if (inWay.size > 0) yield {calls: [], holds: inWay}
   yield {calls: [], holds: [home, ...buckets!], takesAll, flags: mayWrite ? NEEDS_ROOM : 0}
   return yield* plan

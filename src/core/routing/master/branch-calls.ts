@@ -13,6 +13,8 @@ import {
   MAY_WRITE,
   NEEDS_ROOM,
   type Setback,
+  ERR_BUNDLE,
+  OF_BUNDLE,
 } from '../branch-protocol.ts'
 import type {UncommittedMessages} from '../../execution/pubsub/pubsub.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
@@ -44,6 +46,10 @@ export function callProblem(c: Context, command: Command, {database, flags}: Cal
   if (fenced !== null) return fenced
   const needsRoom = (flags & (NEEDS_ROOM | IGNORES_ROOM)) === NEEDS_ROOM && (command.bits & IS_DENY_OOM) !== 0
   if (needsRoom && eviction.isOver && !eviction.makeRoom()) return ERR_OUT_OF_MEMORY
+  if ((flags & OF_BUNDLE) !== 0 && engine.blocking.keyCount + engine.commits.sleepers.keyCount > 0) {
+    const name = c.latin1(1)
+    if (engine.blocking.isWaitedFor(name) || engine.commits.sleepers.isWaitedFor(name)) return ERR_BUNDLE
+  }
   if (command.fullName === 'dump') {
     const {buf, off, len} = request
     const node = keyspace.find(bucket, keyspace.hash(buf, off[1]!, len[1]!), buf, off[1]!, len[1]!)

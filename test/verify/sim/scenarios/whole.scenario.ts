@@ -47,8 +47,21 @@ function* behindHold(stage: Stage): Script {
   yield* counter.expect(3)
 }
 
+function* manyAtOnce(stage: Stage): Script {
+  const p = yield* Players.open(stage)
+  const clients = Array.from({length: 21}, (_, i) => p.cast.route.connect([p.entry, p.home, p.other][i % 3]!))
+  for (const client of clients) {
+    client.send('DBSIZE')
+    yield stage.wait(1)
+  }
+  for (const client of clients) yield* client.expect(4)
+  const retries = stage.sim.running().reduce((sum, {engine}) => sum + engine.commits.counts.retries, 0)
+  yield stage.must(`few have given way, not ${retries}`, () => retries < clients.length, 0)
+}
+
 export const whole: readonly Scenario[] = [
   scenario('DBSIZE counts a key once while it is renamed', amongRenames),
+  scenario('many clients send DBSIZE at once', manyAtOnce),
   scenario('DBSIZE lets other buckets go on while it waits for one', behindHold),
   ...(['other', 'entry'] as const).flatMap((lost) =>
     [false, true].map((isDecided) =>
