@@ -6,7 +6,7 @@ import {whyNotAway} from '../../budget.ts'
 import {planRestartAfterCheck} from './check-faults.ts'
 import {freeData} from '../cluster.ts'
 import {drawTime, FAULT_MS_MAX, FAULT_MS_MIN, pick} from '../draws.ts'
-import {newestOf, statesOf} from './kv-states.ts'
+import {isNeeded, newestOf, statesOf} from './kv-states.ts'
 import {pause} from '../../deadline.ts'
 import {planMove} from './moves.ts'
 import {isolate, NETWORK_FAULTS} from '../network-faults.ts'
@@ -108,10 +108,10 @@ async function leaveForGood(tools: KvFaultTools, place: ProcessPlace): Promise<v
   if (code !== 0) await tools.cluster.replace(place, nodeId)
 }
 
-/** True if the newest cluster map still has the node as a master, or as a member that is not leaving. */
+/** True if the newest cluster map still needs the node. */
 async function hasStayed({cluster}: KvFaultTools, nodeId: string): Promise<boolean> {
   const newest = newestOf((await statesOf(cluster.places.filter(({state}) => state === 'up'))).values())
-  return newest?.members.some(({id, masters, isLeaving}) => id === nodeId && (masters > 0 || !isLeaving)) ?? false
+  return newest !== null && isNeeded(newest, nodeId)
 }
 
 async function planLeave(tools: KvFaultTools): Promise<FaultPlan | null> {

@@ -84,6 +84,11 @@ export function wasLeaving({members}: Pick<ClusterState, 'members'>, id: string 
   return members.some((member) => member.id === id && member.isLeaving)
 }
 
+/** True if this member is not leaving, or is still a master or a voter. The cluster may not survive without it. */
+export function isNeeded({members}: Pick<ClusterState, 'members'>, id: string): boolean {
+  return members.some((member) => member.id === id && (!member.isLeaving || member.masters > 0 || member.isVoter))
+}
+
 async function ask({address, access}: Asked, request: readonly string[], replyTimeoutMs: number): Promise<string> {
   const connection = await Connection.connect(address, {
     ...access,
