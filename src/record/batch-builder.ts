@@ -14,7 +14,7 @@ import {RECORD_BATCH_BYTES_MAX, RECORD_BYTES_MAX, RECORD_WRITER_KEEP_BYTES_MAX} 
 import {assert} from '../base/assert.ts'
 import {FRAME_CONTINUATION, FRAME_CONTINUED, FRAME_HEAD_BYTES, chainFrames, countRecords, sealFrame} from './batch.ts'
 import {FLAG_MORE_IN_GROUP} from './layout.ts'
-import type {LongFrame} from './long-frame.ts'
+import type {LongFrame} from './frames/long-frame.ts'
 
 const INITIAL_BYTES = 64 * 1024
 const GROW_BYTES_MAX = 64 * 1024 * 1024

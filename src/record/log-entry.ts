@@ -19,7 +19,7 @@
  * all its later records from SNAPSHOT and RECORDS in order.
  */
 import {BUCKET_COUNT} from '../constants.ts'
-import {bytesOf} from './frame-rows.ts'
+import {bytesOf} from './frames/frame-rows.ts'
 
 export const LOG_RECORDS = 1
 export const LOG_SNAPSHOT = 2

@@ -7,8 +7,8 @@
  */
 import {assert} from '../base/assert.ts'
 import {RecordCursor} from './cursor.ts'
-import {bytesOf, runsOf, walkSpans} from './frame-rows.ts'
-import {walkSealed} from './frame-walk.ts'
+import {bytesOf, runsOf, walkSpans} from './frames/frame-rows.ts'
+import {walkSealed} from './frames/frame-walk.ts'
 import {RecordWriter} from './writer.ts'
 
 /** Records of one bucket. */

@@ -21,7 +21,7 @@ import {FRAME_HEAD_BYTES} from './batch.ts'
 import {BatchBuilder} from './batch-builder.ts'
 import {Change} from './change.ts'
 import type {RecordCursor} from './cursor.ts'
-import type {LongFrame} from './long-frame.ts'
+import type {LongFrame} from './frames/long-frame.ts'
 import {
   FLAG_EXPIRE_AT,
   FLAG_FIELD,

@@ -12,7 +12,7 @@ import {BUCKET_COUNT} from '../constants.ts'
 import {ReplyWriter} from '../resp/reply-writer.ts'
 import {isHandedBack, writeLaneHeader, type BatchName} from './lane-header.ts'
 import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from './limits.ts'
-import {bytesOf} from '../record/frame-rows.ts'
+import {bytesOf} from '../record/frames/frame-rows.ts'
 import type {Stream} from './stream.ts'
 
 /** A longer request does not take a lane. It takes the ordinary route, which does not copy it. */

@@ -3,7 +3,7 @@
  * standalone`.
  */
 import {ReplyScanner} from '../resp/reply-scanner.ts'
-import {bytesOf} from '../record/frame-rows.ts'
+import {bytesOf} from '../record/frames/frame-rows.ts'
 
 /** A note of the master begins with `&`. */
 const NOTE = 38

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {RecordCursor, RecordWriter} from '../../src/record/codec.ts'
-import {joinRows, runsOf, walkSpans} from '../../src/record/frame-rows.ts'
+import {joinRows, runsOf, walkSpans} from '../../src/record/frames/frame-rows.ts'
 import {RecordSorter} from '../../src/record/record-sorter.ts'
 import {makeRecord, readGroups, writeRecord} from './make.ts'
 

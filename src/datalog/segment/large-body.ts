@@ -6,7 +6,7 @@
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {crc32} from 'node:zlib'
 import {frameEnd, sumFrame} from '../../record/batch.ts'
-import {bytesOf, runsOf} from '../../record/frame-rows.ts'
+import {bytesOf, runsOf} from '../../record/frames/frame-rows.ts'
 import {LARGE_BODY_BYTES, hasFrames} from '../../record/log-entry.ts'
 import type {SummedBody} from './segment-format.ts'
 

@@ -6,7 +6,7 @@ import {assert} from '../../base/assert.ts'
 import {viewOf} from '../../base/bytes.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {RecordCursor, walkSealed} from '../../record/codec.ts'
-import {bytesOf, runsOf, walkSpans} from '../../record/frame-rows.ts'
+import {bytesOf, runsOf, walkSpans} from '../../record/frames/frame-rows.ts'
 import {
   SNAPSHOT_DROPPED,
   SNAPSHOT_GAP,

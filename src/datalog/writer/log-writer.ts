@@ -15,7 +15,7 @@ import {SealBypass, readBypass, removeBypass, type Bypassed} from './seal-bypass
 import {LogUpkeep} from './log-upkeep.ts'
 import {WriteQueue} from './write-queue.ts'
 import {isCatalogNote} from '../../record/catalog.ts'
-import {bytesOf} from '../../record/frame-rows.ts'
+import {bytesOf} from '../../record/frames/frame-rows.ts'
 import {withoutLargeReplies} from './large-replies.ts'
 import {LARGE_BODY_BYTES, LOG_NOTE, hasFrames} from '../../record/log-entry.ts'
 import type {LogPositions} from '../../record/log-position.ts'

@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {LARGE_BODY_BYTES} from '../../../src/record/log-entry.ts'
 import {RecordWriter} from '../../../src/record/codec.ts'
-import {runsOf} from '../../../src/record/frame-rows.ts'
+import {runsOf} from '../../../src/record/frames/frame-rows.ts'
 import {LOG_SNAPSHOT_BEGIN, LOG_NOTE, LOG_RECORDS, encodeLogLines} from '../../../src/record/log-entry.ts'
 import {setOf} from '../../record/make.ts'
 import {T0, openWriter, readAll} from '../make-log.ts'

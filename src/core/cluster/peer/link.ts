@@ -21,7 +21,7 @@
  */
 import {assert} from '../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../../constants.ts'
-import {joinRows} from '../../../record/frame-rows.ts'
+import {joinRows} from '../../../record/frames/frame-rows.ts'
 import {SideQueues, NO_TICKET, type BucketMessage} from './side-queues.ts'
 import {MESSAGE_REFUSED, carriesPublished} from './message.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'

@@ -11,7 +11,7 @@
  */
 import {assert} from '../../../base/assert.ts'
 import {LINK_PACKET_BYTES_MAX} from '../../../constants.ts'
-import {bytesOf} from '../../../record/frame-rows.ts'
+import {bytesOf} from '../../../record/frames/frame-rows.ts'
 
 /** The size of a slab, which the unacknowledged packets for one peer share. A larger packet gets its own buffer. */
 export const LINK_SLAB_BYTES = 256 * 1024

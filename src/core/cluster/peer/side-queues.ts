@@ -10,7 +10,7 @@
  * every bucket.
  */
 import {LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
-import {bytesOf} from '../../../record/frame-rows.ts'
+import {bytesOf} from '../../../record/frames/frame-rows.ts'
 import {MESSAGE_PART, encodePartHead} from './message.ts'
 
 /** The size of a part, chosen so that it fits one socket read together with its headers. */

@@ -6,7 +6,7 @@
  * Writing costs one copy of the bytes. The index of each bucket's records (record-index.ts) is built on demand.
  */
 import {RecordCursor, RecordPicker} from '../../../record/codec.ts'
-import {bytesOf} from '../../../record/frame-rows.ts'
+import {bytesOf} from '../../../record/frames/frame-rows.ts'
 import {RecordIndex} from './record-index.ts'
 
 /** Old records are dropped in pieces of this size. */

@@ -25,7 +25,7 @@
  * snapshot. A bucket that has left this node meanwhile is logged as dropped, or a restart would load it again.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {bytesOf, joinRows} from '../../../record/frame-rows.ts'
+import {bytesOf, joinRows} from '../../../record/frames/frame-rows.ts'
 import {
   SNAPSHOT_DROPPED,
   SNAPSHOT_FIRST,

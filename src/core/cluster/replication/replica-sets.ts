@@ -12,7 +12,7 @@
  */
 import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
 import {RecordWriter} from '../../../record/codec.ts'
-import {bytesOf, joinRows, runsOf} from '../../../record/frame-rows.ts'
+import {bytesOf, joinRows, runsOf} from '../../../record/frames/frame-rows.ts'
 import {RecordSorter, type SortedRecords} from '../../../record/record-sorter.ts'
 import {MESSAGE_RECORDS} from '../peer/message.ts'
 import type {Backlog} from './backlog.ts'

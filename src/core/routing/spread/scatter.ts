@@ -18,7 +18,7 @@ import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../../tunnel/lim
 import {Slot, type BucketQueue, type QueueOwner, type QueuePool} from './bucket-queue.ts'
 import {withNewScript} from './new-scripts.ts'
 import {splitRequest, splitTransaction, whole, type Piece, type Split} from './split.ts'
-import {bytesOf} from '../../../record/frame-rows.ts'
+import {bytesOf} from '../../../record/frames/frame-rows.ts'
 import {ERR_SWAPPED} from '../../../protocol/spread-rules.ts'
 import type {Addressee, BatchSender} from '../sender/batch-sender.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'

@@ -3,8 +3,8 @@
  * because joining them would copy up to 1 GB in one turn. The functions here read frame heads, and as few records as
  * they can.
  */
-import {FRAME_CONTINUED, FRAME_HEAD_BYTES, frameEnd, frameFlags} from './batch.ts'
-import type {RecordCursor} from './cursor.ts'
+import {FRAME_CONTINUED, FRAME_HEAD_BYTES, frameEnd, frameFlags} from '../batch.ts'
+import type {RecordCursor} from '../cursor.ts'
 
 /** Called for `count` consecutive changes of one bucket. The cursor is at the record with the first of them. */
 export type SpanVisitor = (first: RecordCursor, count: number) => void

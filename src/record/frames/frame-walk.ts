@@ -2,8 +2,8 @@
  * Iterates over the records of a body that consists of complete frames and groups, such as a message between nodes or a
  * log entry. A caller that must validate everything before it applies anything uses `checkFrame` instead.
  */
-import {FRAME_HEAD_BYTES, frameEnd, readFrame} from './batch.ts'
-import type {RecordCursor} from './cursor.ts'
+import {FRAME_HEAD_BYTES, frameEnd, readFrame} from '../batch.ts'
+import type {RecordCursor} from '../cursor.ts'
 
 const GROUP_CUT = 'a group of records is incomplete'
 

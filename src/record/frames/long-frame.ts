@@ -4,11 +4,11 @@
  * the value is complete.
  */
 import {crc32} from 'node:zlib'
-import {assert} from '../base/assert.ts'
-import {joinCrc32} from './crc32.ts'
-import {FRAME_HEAD_BYTES, sealFrame} from './batch.ts'
-import {FLAG_FIELD, NO_EXPIRY, RECORD_HEAD_BYTES} from './layout.ts'
-import type {Change} from './change.ts'
+import {assert} from '../../base/assert.ts'
+import {joinCrc32} from '../crc32.ts'
+import {FRAME_HEAD_BYTES, sealFrame} from '../batch.ts'
+import {FLAG_FIELD, NO_EXPIRY, RECORD_HEAD_BYTES} from '../layout.ts'
+import type {Change} from '../change.ts'
 
 export class LongFrame {
   readonly #buf: Buffer

@@ -3,9 +3,9 @@
  * `readFrame` has already checked that the bytes are those that were written. Both checks run before anything is
  * applied.
  */
-import type {Frame, FrameFaultCode} from './batch.ts'
-import type {RecordCursor} from './cursor.ts'
-import type {Fault} from './layout.ts'
+import type {Frame, FrameFaultCode} from '../batch.ts'
+import type {RecordCursor} from '../cursor.ts'
+import type {Fault} from '../layout.ts'
 
 /**
  * Checks every record of a frame before any is applied: a batch with a right CRC can still come from a faulty or
