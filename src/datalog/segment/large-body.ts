@@ -1,7 +1,7 @@
 /**
  * The body of an entry that is too large to be joined, summed or written in one turn of the loop. It stays in its rows
- * (record/frame-rows.ts), and the writer derives its CRC from those of its frames, in steps. On disk it is a block like
- * any other.
+ * (record/frames/frame-rows.ts), and the writer derives its CRC from those of its frames, in steps. On disk it is a
+ * block like any other.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {crc32} from 'node:zlib'

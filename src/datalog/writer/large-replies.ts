@@ -15,7 +15,7 @@ import {intentKind} from '../../record/intent.ts'
 const LENGTH_BYTES = 4
 const KEY_LENGTH_OFF = RECORD_HEAD_BYTES - LENGTH_BYTES
 
-/** `rows`: see record/frame-rows.ts. They are not changed, and only frames with a large receipt are copied. */
+/** `rows`: see record/frames/frame-rows.ts. They are not changed, and only frames with a large receipt are copied. */
 export function withoutLargeReplies(rows: readonly Buffer[]): readonly Buffer[] {
   return rows.some(({length}) => length > LOGGED_REPLY_BYTES_MAX) ? rows.flatMap(shortenRow) : rows
 }

@@ -201,8 +201,8 @@ export class RecordFeed {
 
   /**
    * Like `beginGroup`, for changes of one key. The parts that they set are packed into one record, except inside a
-   * larger group, which may span other buckets (record/frame-rows.ts) or belong to a script that can be stopped at any
-   * change.
+   * larger group, which may span other buckets (record/frames/frame-rows.ts) or belong to a script that can be
+   * stopped at any change.
    */
   beginParts(bucket: number): void {
     this.#isPacking = this.packsParts && this.#groupDepth === 0 && !this.isBusy(bucket)
