@@ -10,7 +10,7 @@ import {tlsSettings} from '../src/cli/node/security-flags.ts'
 import {socketMode} from '../src/cli/node/start-values.ts'
 import {outliveReader} from '../src/cli/output/closed-pipe.ts'
 import {makeLogger} from '../src/node/logger.ts'
-import {tuneRuntime, optimiseEarlyAfterStart} from '../src/node/runtime/v8-flags.ts'
+import {tuneRuntime} from '../src/node/runtime/v8-flags.ts'
 import {nodeAddresses, requireHost} from '../src/tools/text/addresses.ts'
 import type {ProxyEvent} from '../src/cli/proxy/run-proxy.ts'
 import type {ProxyStart} from '../src/cli/proxy/start-proxy.ts'
@@ -119,7 +119,6 @@ export default class ProxyCommand extends BaseCommand {
   async run(): Promise<undefined> {
     // Tune V8 before more modules are loaded, because loading them would permanently enlarge the young generation.
     tuneRuntime()
-    optimiseEarlyAfterStart()
     const {flags} = await this.parse(ProxyCommand)
     const options = proxyOptions(flags)
     outliveReader()

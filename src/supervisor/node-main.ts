@@ -1,7 +1,6 @@
 /** The process of a node that runs under a supervisor. */
 import {startNode} from '../node/node.ts'
 import {runSupervised, tellSupervisor} from './supervised.ts'
-import {optimiseEarlyAfterStart} from '../node/runtime/v8-flags.ts'
 import type {NodeControl, Supervisor} from '../node/lifecycle/node-control.ts'
 import type {NodeOptions, RunningNode} from '../node/options.ts'
 
@@ -32,7 +31,6 @@ runSupervised<NodeOptions>({
   async start(options, log) {
     node = await startNode(options, log, supervisor)
     reportNewPasswords()
-    optimiseEarlyAfterStart()
     const {address, standalone, sentinelPort, nodeId, keysLoaded, stopped} = node
     return {started: {address, standalonePort: standalone?.port, sentinelPort, nodeId, keysLoaded}, stopped}
   },

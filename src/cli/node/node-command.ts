@@ -7,7 +7,6 @@ import {BaseCommand} from '../framework/base-command.ts'
 import {makeLogger} from '../../node/logger.ts'
 import {outliveReader} from '../output/closed-pipe.ts'
 import {runNode, type StartNode} from './run.ts'
-import {optimiseEarlyAfterStart} from '../../node/runtime/v8-flags.ts'
 import type {NodeFlags} from './node-flags.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeOptions, RunningNode} from '../../node/options.ts'
@@ -36,7 +35,6 @@ export abstract class NodeCommand extends BaseCommand {
     const isBoundToParent = flags['stop-with-parent']
     const isJson = this.jsonEnabled()
     // Imported lazily, because the node pulls in the whole engine, which no other command should load.
-    if (starter === undefined) optimiseEarlyAfterStart()
     const start = starter ?? (await import('../../node/node.ts')).startNode
     // Node.js would write the compiled code only at a graceful exit, and a start after a crash is the one that must be
     // fast.

@@ -1,5 +1,5 @@
 /** The process of the proxy of `kv start`. */
-import {tuneRuntime, optimiseEarlyAfterStart} from '../../node/runtime/v8-flags.ts'
+import {tuneRuntime} from '../../node/runtime/v8-flags.ts'
 import {runSupervised} from '../../supervisor/supervised.ts'
 import {collectGarbage} from '../../threads/collect.ts'
 import type {NodeExit} from '../../node/options.ts'
@@ -7,7 +7,6 @@ import type {ProxyStart, RunningProxy} from '../proxy/start-proxy.ts'
 
 // Tune V8 before the proxy's modules are loaded, because loading them would permanently enlarge the young generation.
 tuneRuntime()
-optimiseEarlyAfterStart()
 const {startProxy} = await import('../proxy/start-proxy.ts')
 const stopped = Promise.withResolvers<NodeExit>()
 let proxy: RunningProxy | undefined

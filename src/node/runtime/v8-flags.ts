@@ -1,4 +1,7 @@
-/** The V8 flags that a node sets. Measured by `npm run bench`. */
+/**
+ * The V8 flags that a node sets. Measured by `npm run bench`. The thresholds for optimising a function stay as they
+ * are: lower ones help steady loads, but make a new kind of request several times as dear while its code is compiled.
+ */
 import {setFlagsFromString} from 'node:v8'
 
 const FLAGS = [
@@ -13,22 +16,6 @@ const FLAGS = [
   '--heap-growing-percent=300',
   '--external-memory-accounted-in-global-limit',
 ]
-
-/**
- * With few clients, most functions are called too rarely for V8's default thresholds. Lower ones would make the start
- * dearer, so they come after it.
- */
-const LATER_FLAGS = [
-  '--invocation-count-for-maglev=100',
-  '--invocation-count-for-turbofan=500',
-  '--minimum-invocations-after-ic-update=100',
-]
-const START_MS = 10_000
-
-/** For a process that does nothing but serve. */
-export function optimiseEarlyAfterStart(): void {
-  setTimeout(() => LATER_FLAGS.forEach((flag) => setFlagsFromString(flag)), START_MS).unref()
-}
 
 export function tuneRuntime(): void {
   for (const flag of FLAGS) setFlagsFromString(flag)
