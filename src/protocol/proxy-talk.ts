@@ -67,7 +67,7 @@ export interface NodeStatus {
   readonly limits: ClientLimits
   /** The index of the spread database, if its requests may take lanes now. */
   readonly laneDatabase?: number | null
-  /** They also take scripts, transactions and requests that do not begin with a key. From feature level 10 on. */
+  /** Lanes also take scripts, transactions and requests that do not begin with a key. From feature level 10 on. */
   readonly hasWideLanes?: boolean
 }
 

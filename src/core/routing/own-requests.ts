@@ -20,7 +20,7 @@ const SPARE_MAX = 32
 
 type Words = readonly (string | Buffer)[]
 type Done = (reply: Buffer) => void
-/** What a master knows of such a session. */
+/** The session state that a master gets with a node's own request. */
 type State = Pick<Session, 'database'> & Partial<Pick<Session, 'proto' | 'name'>>
 
 const ignore = (): void => undefined

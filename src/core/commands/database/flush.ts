@@ -79,7 +79,7 @@ export function flushAll(c: Context): void {
     for (const index of all.keys()) if (index !== spread) forwarding.ask(index, words, take)
   }
   if (spread < 0) return flushOrdinary()
-  // It goes first because it needs all buckets. So if any of them is busy or lost, nothing is emptied.
+  // The spread database goes first because it needs all buckets. If any is busy or lost, nothing is emptied.
   flushSpread(c, flush, spread, (reply) => {
     if (isErrorReply(reply)) return answer((out) => out.raw(reply))
     take(reply)

@@ -35,7 +35,7 @@ interface SavesEngine extends RoundEngine {
   readonly saves: Saves
 }
 
-/** What has come of a node's own file in a round. */
+/** The outcome of writing one node's savefile in a round of saves. */
 interface Result {
   readonly node: string
   readonly isPending: boolean

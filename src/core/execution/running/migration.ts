@@ -1,4 +1,4 @@
-/** What MIGRATE asks of its target, and what the replies mean. */
+/** Builds MIGRATE's requests to its target server, and interprets the replies. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX, type Context} from '../context.ts'
 import type {ServerCall, ServerReplies} from '../host.ts'
 
