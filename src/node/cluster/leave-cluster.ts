@@ -7,7 +7,7 @@
  *   only voters, data logs -> no node could take its buckets, so it is the last node too
  *
  * If no node has the memory for its last copies, it stops in place: it stays a member, and those buckets wait for its
- * return.
+ * return. It also stops in place if no leader answers and the others have no majority without its vote.
  *
  * If all nodes leave, the cluster map chooses the one that stays to the end (core/cluster/map/map-state.ts). The last
  * node stays connected to the removed ones until they disconnect, because no other node could tell them.
@@ -19,7 +19,10 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {FAILURE_TIMEOUT_MS} from '../../constants.ts'
 import {holdsNothing} from '../../core/execution/topology/bucket-health.ts'
+import {hasMajorityWithout} from '../../core/cluster/map/stops.ts'
+import {NO_LEASE_MS} from '../../core/cluster/membership/stop-duty.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
+import type {RaftConfig} from '../../core/cluster/consensus/types.ts'
 
 const POLL_MS = 10
 /** The check for room on other nodes runs less often, because it may run the planner. */
@@ -39,7 +42,8 @@ export interface Leaving {
 }
 
 /**
- * Resolves to false if this node is the last one, has copies that fit on no other node, or was forced to stop early.
+ * Resolves to false if this node is the last one, has copies or a vote that no other node could take, or was forced to
+ * stop early.
  */
 export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<boolean> {
   const {isForced} = leaving
@@ -49,7 +53,7 @@ export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<
     cluster.leave()
     await untilRelieved(cluster, leaving)
   }
-  const hasLeft = cluster.isGone || (!wasLast && holdsNothing(cluster.map, cluster.selfIndex) && !isForced())
+  const hasLeft = cluster.isGone || (!wasLast && isRelieved(cluster) && !isForced())
   if (!hasLeft) await untilAllHungUp(cluster, isForced)
   return hasLeft
 }
@@ -73,6 +77,14 @@ export function outlives({map, self, raft}: Cluster): boolean {
 export function isLast({map, self}: Cluster): boolean {
   const canTake = map.members.filter((other) => other && !other.isDown && (self.isVoterOnly || !other.isVoterOnly))
   return canTake.every((other) => other!.id === self.id)
+}
+
+/** True if the cluster can do without this node's data dir, even if the map still lists the node. */
+function isRelieved({map, self, selfIndex, raft}: Cluster): boolean {
+  const own = map.member(self.id)
+  const needsVote = ({voters}: RaftConfig): boolean =>
+    own !== null && voters.includes(self.id) && !hasMajorityWithout(map, own, voters)
+  return holdsNothing(map, selfIndex) && ![raft.config, raft.committedConfig].some(needsVote)
 }
 
 /** True if a node that could take over has just sent a packet. One that was only slow is soon up again. */
@@ -100,9 +112,14 @@ async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> 
     if (cluster.raft.leader !== null) leaderSeenAt = now
     if (now - leaderSeenAt > LEADERLESS_MS) {
       // The nodes that would remove this node from the map may have left too.
-      if (holdsNothing(cluster.map, cluster.selfIndex)) return
-      if (!isTold) leaving.stranded()
-      isTold = true
+      if (isRelieved(cluster)) return
+      if (!holdsNothing(cluster.map, cluster.selfIndex)) {
+        if (!isTold) leaving.stranded()
+        isTold = true
+      } else if (now - leaderSeenAt > NO_LEASE_MS) {
+        cluster.stop.problem = 'the other nodes have no majority without its vote'
+        return
+      }
     } else isTold = false
     await sleep(POLL_MS)
   }

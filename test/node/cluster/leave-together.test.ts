@@ -7,14 +7,16 @@ import {existsSync} from 'node:fs'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, onTestFinished, test} from 'vitest'
-import {LEASE_MS_DEFAULT} from '../../../src/constants.ts'
+import {LEASE_MS_DEFAULT, BUCKET_COUNT} from '../../../src/constants.ts'
 import {Network} from '../../../src/verify/chaos/drivers/proxy.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {connectTo, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
 import {HOST, stateOf, untilAtRest} from '../../support/cluster.ts'
+import {SILENT_LOG} from '../../../src/node/log.ts'
 import type {NodeAddress, RunningNode} from '../../../src/node/options.ts'
+import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 
 /** One way. What the last one agrees on alone is decided long before the other hears of it. */
 const DELAY_MS = 40
@@ -143,4 +145,30 @@ test('a node that finds nobody, and is stopped, begins no cluster of its own whe
     expect(await node.stop('test')).toMatchObject({exitCode: 0})
     expect(existsSync(options.saveFile)).toBe(false)
   }
+}, 120_000)
+
+test('a node that stops without a leader stays a member if the others have no majority without its vote', async () => {
+  const folder = makeFolder()
+  const founder = await nodeChild({dataDir: join(folder, 'founder'), fsync: 'no'})
+  const seeds = [{host: HOST, port: founder.port}]
+  const second = await nodeChild({dataDir: join(folder, 'second'), join: seeds})
+  const options = {port: await freePort(), dataDir: join(folder, 'voter'), join: seeds, isVoterOnly: true}
+  const said: string[] = []
+  const note = (_: object, message: string): void => void said.push(message)
+  const voter = await liveNode(options, {...SILENT_LOG, info: note, warn: note})
+  const client = await connectTo(founder.port)
+  await untilAtRest(client)
+  const members = async (): Promise<ClusterState['members']> => (await stateOf(client))!.members
+  await waitFor('all three vote', async () => (await members()).filter(({isVoter}) => isVoter).length === 3)
+  second.process.kill('SIGKILL')
+  await waitFor('the founder serves all', async () => (await members()).some(({masters}) => masters === BUCKET_COUNT))
+  expect(await client.call('SET', 'k', 'v')).toBe('+OK\r\n')
+  founder.process.kill('SIGSTOP')
+
+  await voter.stop('test')
+  expect(said).not.toContain('left the cluster and stopped')
+  expect(said.join('\n')).toMatch(/needs this node's data dir .*no majority without its vote/)
+  founder.process.kill('SIGCONT')
+  await liveNode(options)
+  await waitFor('it serves', async () => (await client.call('GET', 'k')) === '$1\r\nv\r\n', {timeoutMs: 30_000})
 }, 120_000)
