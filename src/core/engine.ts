@@ -553,7 +553,10 @@ export class Engine {
     const isWrite = (command.bits & IS_WRITE) !== 0
     if (command.firstKey !== 0 && context.bucket >= 0) gate.touch(context.bucket, isWrite, command, context.request)
     else if (context.bucket >= 0 && context.session.database !== NO_DATABASE) gate.touch(context.bucket, isWrite)
-    else if ((command.bits & (IS_WRITE | IS_READ_ONLY)) !== 0) gate.touchAll(isWrite)
+    else if (isWrite) gate.touchAll(true)
+    // A late reply in the spread database comes from masters, each of which gates its own share.
+    else if ((command.bits & IS_READ_ONLY) !== 0 && !(context.verdict === WAITING && context.database?.isSpread))
+      gate.touchAll(false)
   }
 
   #muteReply({session, out, verdict, isConfirmed}: Context, start: number): void {
