@@ -67,8 +67,10 @@ export interface NodeStatus {
   readonly limits: ClientLimits
   /** The index of the spread database, if its requests may take lanes now. */
   readonly laneDatabase?: number | null
-  /** Lanes also take scripts, transactions and requests that do not begin with a key. From feature level 10 on. */
+  /** Lanes also take scripts, WATCH, transactions and requests that do not begin with a key. From feature level 10 on. */
   readonly hasWideLanes?: boolean
+  /** Lanes also take requests over several buckets, because each of them runs as a transaction. */
+  readonly hasCrossingLanes?: boolean
 }
 
 /** The client's login and settings, which the proxy sends when it opens a lane. Texts are in Latin-1. */

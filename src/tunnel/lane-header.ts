@@ -18,6 +18,8 @@ import {TUNNEL_SESSION_REQUESTS} from './limits.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 
 export const CONTROL_LANE = 'l'
+/** A proxy sends this between batches. The reply is 1 if the lane watches keys and none has changed, or else 0. */
+export const ASK_WATCH = Buffer.from('*1\r\n$0\r\n\r\n')
 
 const HANDED_BACK = Buffer.from(`-${HAND_BACK_WORD}`)
 const START = Buffer.from(`*3\r\n$0\r\n\r\n$1\r\n${CONTROL_LANE}\r\n`)

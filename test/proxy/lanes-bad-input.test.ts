@@ -53,11 +53,12 @@ test('bundles, scripts and transactions run once and in order while each node is
   const {cluster, proxy} = await start()
   const script = "return redis.call('INCR', KEYS[1])"
   await pipeline(await proxy.client(), ['SCRIPT', 'LOAD', script])
-  const [rounds, keys] = [[0, 0, 0], Array.from({length: 20}, (_, i) => i)]
+  const [rounds, keys] = [[0, 0, 0, 0], Array.from({length: 20}, (_, i) => i)]
   const kinds: ((key: number) => string[])[] = [
     (key) => [`RPUSH list:${key} x`],
     (key) => [`EVALSHA ${sha1(script)} 1 script:${key}`],
     (key) => ['MULTI', `INCR {tag${key}}a`, `INCR {tag${key}}b`, 'EXEC'],
+    (key) => ['MULTI', `INCR from:${key}`, `INCR to:${key}`, 'EXEC'],
   ]
   let isOver = false
   const writers = kinds.map(async (requestsFor, kind) => {
@@ -74,7 +75,15 @@ test('bundles, scripts and transactions run once and in order while each node is
       expect(Number((await pipeline(client, 'LLEN list:0'))[0])).toBeGreaterThanOrEqual(Number(later))
     }
   }
-  const clients = Promise.all([...writers, read()])
+  let addedCount = 0
+  const addWatching = async (other: string): Promise<void> => {
+    for (const client = await proxy.client(); !isOver;) {
+      const [, count] = await pipeline(client, 'WATCH count', 'GET count')
+      const replies = await pipeline(client, 'MULTI', `SET count ${Number(count) + 1}`, `INCR ${other}`, 'EXEC')
+      if (replies.at(-1) !== null) addedCount++
+    }
+  }
+  const clients = Promise.all([...writers, read(), ...['{count}1', 'other:1', 'other:2'].map(addWatching)])
   for (const node of cluster.nodes) {
     const before = [...rounds]
     await Promise.race([clients, waitFor('all go on', () => rounds.every((now, i) => now > before[i]! + 3))])
@@ -84,6 +93,7 @@ test('bundles, scripts and transactions run once and in order while each node is
   }
   isOver = true
   await clients
+  expect(await pipeline(await proxy.client(), 'GET count')).toEqual([`${addedCount}`])
   expect(await proxy.metric(ON_LANES)).toBeGreaterThan(rounds[2]! * keys.length)
 })
 

@@ -1,7 +1,7 @@
 /** The proxy's tunnel and lanes, to one node with a spread database. lanes-bad-input.test.ts has a cluster. */
 import {once} from 'node:events'
 import {createServer, type AddressInfo} from 'node:net'
-import {expect, onTestFinished, test, vi} from 'vitest'
+import {describe, expect, onTestFinished, test, vi} from 'vitest'
 import {SILENT_LOG} from '../../src/node/log.ts'
 import {startNode} from '../../src/node/node.ts'
 import {Proxy} from '../../src/proxy/proxy.ts'
@@ -126,15 +126,93 @@ test.each(['PING', 'AUTH app pw'])(
   },
 )
 
-test('a transaction and a command of one bucket take a lane, and others do not', async () => {
+test.each([
+  ['MULTI;SADD {a}1 x;INCR {a}1;EXEC;SUNIONSTORE {a}2 {a}1', '+OK +QUEUED +QUEUED *2 :1'],
+  ['MULTI;INCR a;MSET b 1 c 2;EXEC;RENAME a d', '+OK +QUEUED +QUEUED *2 +OK'],
+  ['MSET a 1 b 2;MGET a b;EXISTS b c;DEL a b;EXISTS a b;GET a', '+OK *2 :1 :2 :0 $-1'],
+  ['WATCH a;WATCH {a}2;GET a;MULTI;INCR a;EXEC', '+OK +OK $-1 +OK +QUEUED *1'],
+  ['WATCH a;MULTI;GET b;GET c;EXEC', '+OK +OK +QUEUED +QUEUED *2'],
+  ['WATCH a;INCR a;MULTI;INCR b;EXEC;GET b;MULTI;INCR b;EXEC', '+OK :1 +OK +QUEUED *-1 $-1 +OK +QUEUED *1'],
+])('%s takes only lanes', async (requests, words) => {
   const {proxy, port} = await start()
-  const client = await connectTo(port, 'PING')
-  expect(await firstWords(client, 'MULTI;SADD {a}1 x;INCR {a}1;EXEC;SUNIONSTORE {a}2 {a}1', 5)).toBe(
-    '+OK +QUEUED +QUEUED *2 :1',
-  )
-  expect(proxy.counts.laneRequests).toBe(5)
-  expect(await firstWords(client, 'MULTI;INCR a;INCR b;EXEC;MSET a 1 b 2', 5)).toBe('+OK +QUEUED +QUEUED *2 +OK')
-  expect(proxy.counts.laneRequests).toBe(5)
+  const count = requests.split(';').length
+  expect(await firstWords(await connectTo(port, 'PING'), requests, count)).toBe(words)
+  expect([proxy.counts.laneRequests, proxy.counts.retries]).toEqual([count, 0])
+})
+
+test('a script over several buckets takes a lane, also in a transaction', async () => {
+  const {proxy, port, admin} = await start()
+  const source = "return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2])"
+  const call = `EVALSHA ${sha1(source)} 2 a b`
+  await pipeline(admin, ['SCRIPT', 'LOAD', source])
+  const replies = await pipeline(await connectTo(port, 'PING'), call, 'MULTI', call, 'EXEC')
+  expect([replies, proxy.counts.laneRequests]).toEqual([['2', 'OK', 'QUEUED', ['4']], 4])
+})
+
+test('requests over several buckets follow the setting spread-transactions at once', async () => {
+  const {port, admin} = await start()
+  const client = await connectTo(port, 'MSET a 1 b 1')
+  await pipeline(admin, 'CONFIG SET spread-transactions refuse')
+  expect(await firstWords(client, 'RENAME a c', 1)).toBe('-CROSSSLOT')
+  await pipeline(admin, 'CONFIG SET spread-transactions split')
+  expect(await pipeline(client, 'MSET a 2 b 2', 'MGET a b c')).toEqual(['OK', ['2', '2', null]])
+})
+
+describe.each([
+  ['a transaction that arrives in pieces', ['MULTI', 'INCR a2', 'EXEC']],
+  ['a command without keys in the transaction', ['MULTI;PING;INCR a2;EXEC']],
+  ['a second watched bucket', ['WATCH a3', 'MULTI;INCR a2;EXEC']],
+  ['a setting', ['PING;CLIENT SETNAME shop', 'MULTI;INCR a2;EXEC']],
+  ['another database in between', ['SELECT 1;GET a;SELECT 0', 'MULTI;INCR a2;EXEC']],
+  ['a refused request', ['GET b', 'MULTI;INCR a2;EXEC']],
+])('a watch leaves its lane for %s', (_, steps) => {
+  /** Another client changes the watched key before the step with this index. Returns whether the transaction ran. */
+  async function runs(changedAt: number): Promise<boolean> {
+    const {proxy, port, admin} = await start()
+    const client = await connectTo(port, 'AUTH app pw', 'WATCH a')
+    expect(proxy.counts.laneRequests).toBe(1)
+    for (const [i, step] of steps.entries()) {
+      if (i === changedAt) await pipeline(admin, 'INCR a')
+      await firstWords(client, step, step.split(';').length)
+    }
+    return (await pipeline(admin, 'GET a2'))[0] === '1'
+  }
+
+  test('and notices a change at any moment, and only a change', async () => {
+    for (const i of steps.keys()) expect(await runs(i)).toBe(false)
+    expect(await runs(-1)).toBe(true)
+  })
+})
+
+test('UNWATCH ends a watch on a lane', async () => {
+  const {port, admin} = await start()
+  const client = await connectTo(port, 'WATCH a', 'UNWATCH')
+  await pipeline(admin, 'INCR a')
+  expect(await pipeline(client, 'MULTI', 'INCR a', 'EXEC')).toEqual(['OK', 'QUEUED', ['2']])
+})
+
+test('a watch outlasts the time after which a lane is idle, and is lost with its tunnel', async () => {
+  const {proxy, port} = await start()
+  const [client, idle] = [await connectTo(port, 'WATCH a'), await connectTo(port, 'GET a')]
+  const [endpoint] = proxy.nodes.endpoints.values()
+  await waitFor('the other lane has closed', () => {
+    proxy.clock.nowMs += 200
+    return endpoint!.laneCount === 1
+  })
+  expect(await pipeline(client, 'MULTI', 'INCR a', 'EXEC', 'WATCH a')).toEqual(['OK', 'QUEUED', ['1'], 'OK'])
+  proxy.cutsAt = ':777'
+  await pipeline(idle, 'INCRBY a2 777')
+  expect(await firstWords(client, 'MULTI;INCR a;EXEC', 3)).toBe('+OK +QUEUED *-1')
+})
+
+test('a watched transaction that CLIENT PAUSE holds runs afterwards', async () => {
+  const {port, admin} = await start()
+  const client = await connectTo(port, 'WATCH a')
+  await pipeline(admin, 'CLIENT PAUSE 60000 WRITE')
+  const replies = pipeline(client, 'MULTI', 'INCR a', 'INCR b', 'EXEC')
+  await waitFor('it is paused', async () => (await admin.call('INFO', 'clients')).includes('blocked_clients:1'))
+  await pipeline(admin, 'CLIENT UNPAUSE')
+  expect(await replies).toEqual(['OK', 'QUEUED', 'QUEUED', ['1', '1']])
 })
 
 test.each([
@@ -144,7 +222,7 @@ test.each([
   const {port, admin} = await start()
   const client = await connectTo(port, 'AUTH app pw')
   expect(await firstWords(client, `MULTI;INCR a;${line};EXEC;GET a`, 5)).toBe(`+OK +QUEUED ${error} -EXECABORT $-1`)
-  expect(await firstWords(client, 'MSET a 1 b{a} 1', 1)).toBe('-NOPERM')
+  expect(await firstWords(client, 'MSET a 1 b{a} 1;MSET a 1 b 1', 2)).toBe('-NOPERM -NOPERM')
   expect(await pipeline(admin, 'DBSIZE')).toEqual(['0'])
 })
 
@@ -152,6 +230,12 @@ const PUSHES = Array.from({length: 20}, (_, i) => `RPUSH a${i % 10} x`)
 
 test.each([
   ['a transaction', ['MULTI', 'INCRBY a 777', 'EXEC'], ['OK', 'QUEUED', ['777']]],
+  [
+    'a transaction over two buckets',
+    ['MULTI', 'INCRBY a 777', 'INCR b', 'EXEC'],
+    ['OK', 'QUEUED', 'QUEUED', ['777', '1']],
+  ],
+  ['a watched transaction', ['WATCH b', 'MULTI', 'INCRBY a 777', 'EXEC'], ['OK', 'OK', 'QUEUED', ['777']]],
   ['a script', [`EVALSHA ${sha1("return redis.call('INCRBY', KEYS[1], 777)")} 1 a`], ['777']],
   ['a bundle', [...PUSHES, 'INCRBY a 777'], [...PUSHES.map((_, i) => (i < 10 ? '1' : '2')), '777']],
 ])('%s whose reply is lost with the tunnel runs once', async (_, requests, replies) => {

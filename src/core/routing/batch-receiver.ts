@@ -186,7 +186,7 @@ export class BatchReceiver implements Router, BatchSource {
         return isBundle(this.#engine, request) ? this.#runBundle(request, out) : this.#runAlone(command, request, out)
       this.#chooseWay(target, command!, request)
       // Its replies or its receipt could not be kept in order with those of other requests, so it is alone.
-      if (this.#way === 'crossing') return this.#passOn(command!, request, out)
+      if (this.#way === 'crossing') return this.#cross(command!, request, out)
     }
     if (attempt.handBack === null && target === this.#target) {
       if (this.#way === 'here') return this.#runHere(request, out)
@@ -197,6 +197,13 @@ export class BatchReceiver implements Router, BatchSource {
     this.#endScatter()
     // Hand the request back only after the earlier requests have their replies.
     return this.isWaiting ? this.#forwarder!.park() : this.#handBack('back', out)
+  }
+
+  /** A parked request chooses its way again. It must not be handed back, because that would end its watches. */
+  #cross(command: Command, request: Request, out: ReplyWriter): number {
+    const verdict = this.#passOn(command, request, out)
+    if (verdict === PARKED) this.#way = null
+    return verdict
   }
 
   /** Adds the request to the scattered attempt. A request that cannot join the earlier ones ends the attempt. */

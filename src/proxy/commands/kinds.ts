@@ -80,19 +80,25 @@ export function commandOf({argc, buf, off, len}: Request): KnownCommand {
   return command.subcommands.get(buf.toString('latin1', off[1], off[1]! + len[1]!).toLowerCase()) ?? command
 }
 
-/** The one bucket of the request's keys, or -1 if it cannot take a lane. Its master checks that again. */
-export function laneBucketOf({laneKeys}: KnownCommand, {argc, buf, off, len}: Request): number {
-  if (laneKeys === null) return -1
+export interface KeyBuckets {
+  /** The bucket of the request's first key, or -1 if it cannot take a lane. */
+  bucket: number
+  /** True if another key is in another bucket. */
+  crosses: boolean
+}
+
+/** Fills in `found`. The request's master checks its keys again. */
+export function findBuckets({laneKeys}: KnownCommand, {argc, buf, off, len}: Request, found: KeyBuckets): void {
+  if (laneKeys === null) return
   const {first, last, step, countAt} = laneKeys
   const counted = countAt > 0 && countAt < argc ? parseSafeInteger(buf, off[countAt]!, len[countAt]!) * step : 0
   const end = Math.min(countAt > 0 ? countAt + counted : last < 0 ? argc + last : last, argc - 1)
-  let bucket = -1
-  for (let i = first || countAt + 1; i <= end; i += i === countAt ? 1 : step) {
-    const own = i === countAt ? bucket : keyBucket(buf, off[i]!, len[i]!)
-    if (bucket >= 0 && own !== bucket) return -1
-    bucket = own
+  for (let i = first || countAt + 1; i <= end && !found.crosses; i += i === countAt ? 1 : step) {
+    if (i === countAt) continue
+    const own = keyBucket(buf, off[i]!, len[i]!)
+    if (found.bucket < 0) found.bucket = own
+    else found.crosses = own !== found.bucket
   }
-  return bucket
 }
 
 export function isBlocking(kind: Kind): boolean {
@@ -133,7 +139,7 @@ function fillTable(): void {
       name,
       kind: row.kind,
       isScript: 'isScript' in row,
-      laneKeys: 'takesLane' in row ? keyPlaces(name.split('|')[0]!) : null,
+      laneKeys: 'takesLane' in row || row.kind === 'watch' ? keyPlaces(name.split('|')[0]!) : null,
       mayWake: WAKING_COMMANDS.has(name) || 'isScript' in row,
       hasShortReply: SHORT_REPLY.test(name),
       subcommands: null,

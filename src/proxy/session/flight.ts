@@ -273,7 +273,7 @@ export class Flight {
       } else if (kind !== 'read') {
         const isAlone = kind === 'watch' || isBlocking(kind) || queue.unsent.bundled !== null
         if (kind === 'multi' || kind === 'quit' || (kind === 'write' && takesBatches)) return
-        if (isAlone && queue.sentCount > 0) return
+        if ((isAlone || this.#transaction.needsWatchAtNode(kind)) && queue.sentCount > 0) return
         if (hasEffect(kind) && this.#riskyCount < queue.sentCount) return
         if (hasEffect(kind)) this.#riskyCount++
         this.#isClosed = isAlone
@@ -317,6 +317,7 @@ export class Flight {
 
   #prepareExec(exec: QueuedRequest, route: Route, takesBatches: boolean): void {
     const {watch, isSpoiled, onlyPublishes, hasEffect} = this.#transaction
+    assert(watch !== 'on a lane', 'EXEC goes where its keys are watched')
     if (this.#batch.doubtCount > 0) {
       if (this.#canRepeat(takesBatches)) return this.#writeHeader(route.channel, {isWatchLost: watch !== 'none'})
       return this.#abort(exec, OUTCOME_UNKNOWN)

@@ -10,7 +10,7 @@ import {SHARED_READ_BYTES} from '../../constants.ts'
 import {putBackFor} from '../../protocol/put-back.ts'
 import {releaseRequest, type Request} from '../../resp/request.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
-import {UNKNOWN_COMMAND, commandOf, isBlocking, laneBucketOf, type KnownCommand} from '../commands/kinds.ts'
+import {UNKNOWN_COMMAND, commandOf, findBuckets, isBlocking, type KnownCommand} from '../commands/kinds.ts'
 import {OK, PING, SPOILER, errorReply} from './replies.ts'
 import {QueuedRequest, type RequestQueue} from './request-queue.ts'
 import {encodeRequest} from '../../resp/request-encoder.ts'
@@ -79,7 +79,7 @@ export class Intake {
     if (command.name === 'client|reply' && request.argc === 3) return this.#setReplyMode(command, request)
     if (command.kind === 'refused') return void this.#addOwn(SPOILER, refusalOf(command, request))
     const queued = this.#add(command, request, bytes, at)
-    queued.bucket = laneBucketOf(command, request)
+    findBuckets(command, request, queued)
     if (command.isScript && queued.bucket >= 0)
       queued.scriptHash = crc32(request.buf.subarray(request.off[1], request.off[1]! + request.len[1]!))
     if (command.kind !== 'read') this.#refine(queued, request)
@@ -110,7 +110,8 @@ export class Intake {
   #refine(queued: QueuedRequest, request: Request): void {
     const {kind, name} = queued.command
     if (kind === 'write') {
-      queued.mayJoinBundle = queued.command.hasShortReply && queued.bucket >= 0 && !(name === 'set' && mayGet(request))
+      const hasOneBucket = queued.bucket >= 0 && !queued.crosses
+      queued.mayJoinBundle = queued.command.hasShortReply && hasOneBucket && !(name === 'set' && mayGet(request))
       if (name === 'copy' && hasWord(request, 3, 'DB')) queued.kind = 'unrepeatable'
     } else if (kind === 'setting' || kind === 'subscribe') queued.words = wordsOf(request)
     else if (isBlocking(kind)) {

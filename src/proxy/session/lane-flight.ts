@@ -1,7 +1,8 @@
 /**
- * Sends a client's requests for the spread database straight to their masters (tunnel/lane-batch.ts), if each has one
- * bucket. A transaction travels alone, as one request. The client has no other requests in flight meanwhile. Requests
- * that a lane cannot answer go through the client's own node:
+ * Sends a client's requests for the spread database straight to their masters (tunnel/lane-batch.ts). A batch is any
+ * number of requests of one bucket each, or a WATCH, or one transaction or write over several buckets, or a run of reads
+ * over several buckets. The client has no other requests in flight meanwhile. Requests that a lane cannot answer go
+ * through the client's own node:
  *
  *   handed back, or a lost read   only those requests, as a new flight
  *   a lost write                  the whole rest of the batch, as its second attempt
@@ -12,8 +13,9 @@ import {LANE_REQUEST_BYTES_MAX, Lane, LaneBatch, LaneRequest, type LaneOwner} fr
 import {ReplySplitter} from '../../tunnel/reply-splitter.ts'
 import {STREAM_IDLE_MS} from '../../tunnel/limits.ts'
 import {encodeRequest} from '../../resp/request-encoder.ts'
-import {OK, QUEUED} from './replies.ts'
+import {MINUS, OK, QUEUED} from './replies.ts'
 import {bundleHead} from './bundle.ts'
+import {LaneWatch} from './lane-watch.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'
 import type {StreamReader} from '../../tunnel/stream.ts'
 import type {SessionHost} from '../host.ts'
@@ -45,6 +47,7 @@ class ClientLane extends Lane implements StreamReader {
 
 export class LaneFlight implements LaneOwner {
   readonly positions = 'in the batch'
+  readonly watch: LaneWatch
   readonly #host: SessionHost
   readonly #talk: Conversation
   readonly #batch = new LaneBatch(this)
@@ -65,6 +68,7 @@ export class LaneFlight implements LaneOwner {
   constructor(host: SessionHost, talk: Conversation) {
     this.#host = host
     this.#talk = talk
+    this.watch = new LaneWatch(talk.transaction)
   }
 
   get isUnderWay(): boolean {
@@ -90,37 +94,70 @@ export class LaneFlight implements LaneOwner {
     const {nodes} = this.#host
     const batch = this.#batch
     const head = queue.head!
-    const isWide = link.endpoint.status?.hasWideLanes === true
-    const isTransaction = isWide && head.kind === 'multi'
-    if ((head.bucket < 0 && !isTransaction) || !this.#mayUseLanes(link)) return false
+    const {hasWideLanes: isWide = false, hasCrossingLanes: mayCross = false} = link.endpoint.status ?? {}
+    if ((head.bucket < 0 && head.kind !== 'multi') || !this.#mayUseLanes(link) || this.reviewWatch()) return false
     if (isWide && !this.#talk.replyMode.mutes(head) && bundleHead(queue)) return false
     this.#queuedCount = 0
-    if (isTransaction) this.#addTransaction(head)
-    for (let one = queue.head; one !== null && this.#takes(one, isWide); one = one.next) {
-      const request = new LaneRequest(one.bytes, one.from, one.to, one.bucket, one.kind === 'write')
-      request.isScript = one.command.isScript
-      batch.add(request)
-      this.#unreported = one.command.name
-    }
+    if (head.kind === 'multi') {
+      if (isWide) this.#addTransaction(head, mayCross)
+    } else if (head.kind === 'watch') {
+      if (isWide && this.watch.takes(head) && this.#takes(head, head.bucket)) this.#add(head, head.bucket)
+    } else if (!head.crosses) this.#addPlain(isWide)
+    else if (mayCross) this.#addCrossing(head)
     if (!this.isUnderWay) return false
     batch.send(flight.beginOnLanes(batch.requests.length, batch.writeCount, nodes.hello!.stamp))
     return true
   }
 
-  /** Does nothing unless the whole transaction has arrived, and has only keys of one bucket. */
-  #addTransaction(multi: QueuedRequest): void {
-    const bucket = multi.next?.bucket ?? -1
-    if (bucket < 0 || this.#talk.transaction.isUnderWay || !this.#reaches(bucket)) return
+  #addPlain(isWide: boolean): void {
+    for (let one = this.#talk.queue.head; one !== null && !one.crosses && one.kind !== 'watch'; one = one.next) {
+      if (!this.#takes(one, one.bucket) || (!isWide && one.command.laneKeys!.first !== 1)) return
+      this.#add(one, one.bucket)
+    }
+  }
+
+  /** Reads that follow a read share its lane, on which they run in their order. */
+  #addCrossing(head: QueuedRequest): void {
+    for (let one: QueuedRequest | null = head; one?.crosses && this.#takes(one, head.bucket); one = one.next) {
+      if (one !== head && (one.kind !== 'read' || head.kind !== 'read')) return
+      this.#add(one, head.bucket)
+    }
+  }
+
+  #add({bytes, from, to, kind, command}: QueuedRequest, bucket: number): void {
+    const request = new LaneRequest(bytes, from, to, bucket, kind === 'write')
+    request.isScript = command.isScript
+    this.#batch.add(request)
+    this.#unreported = command.name
+  }
+
+  /** Does nothing unless the whole transaction has arrived, and each of its commands could take a lane. */
+  #addTransaction(multi: QueuedRequest, mayCross: boolean): void {
+    const isWatched = this.#talk.transaction.watch !== 'none'
+    const bucket = isWatched ? this.watch.bucket : (multi.next?.bucket ?? -1)
+    if (bucket < 0 || (isWatched && this.watch.lane === null)) return
+    const fits = (one: QueuedRequest): boolean =>
+      (mayCross || (one.bucket === bucket && !one.crosses && !one.command.isScript)) && this.#takes(one, bucket)
     const requests = [multi]
     let one = multi.next
-    for (; one?.bucket === bucket && !one.command.isScript; one = one.next) requests.push(one)
-    if (one?.kind !== 'exec' || one.ownReply !== null) return
+    for (; one !== null && one.kind !== 'watch' && fits(one); one = one.next) requests.push(one)
+    if (one?.kind !== 'exec' || one.ownReply !== null || !this.#reaches(bucket)) return
     if (requests.reduce((sum, {length}) => sum + length, one.length) > LANE_REQUEST_BYTES_MAX) return
     const bytes = Buffer.concat([...requests, one].map((own) => own.bytes.subarray(own.from, own.to)))
-    const isWrite = requests.some(({kind}) => kind === 'write')
+    // Only a decision confirms that keys of several masters were unchanged at one moment, and it needs a receipt.
+    const isWrite = isWatched || requests.some(({kind}) => kind === 'write')
     this.#batch.add(new LaneRequest(bytes, 0, bytes.length, bucket, isWrite))
     this.#queuedCount = requests.length
     this.#unreported = 'exec'
+  }
+
+  /** Call this before a new flight. Returns true if it must wait, because a watch is moving. */
+  reviewWatch(): boolean {
+    const {watch} = this
+    if (watch.lane === null) return false
+    const master = this.#host.nodes.bucketMasters[watch.bucket] ?? null
+    watch.review(master === null ? undefined : this.#lanes.get(master))
+    return watch.isMoving
   }
 
   #mayUseLanes(link: Link): boolean {
@@ -138,10 +175,10 @@ export class LaneFlight implements LaneOwner {
     return this.#state !== null && (settings.hasLogin || link.entry !== 'locked')
   }
 
-  #takes({bucket, length, command, scriptHash}: QueuedRequest, isWide: boolean): boolean {
+  /** True if the request may join the batch, on the lane of this bucket. */
+  #takes({bucket: own, length, command, scriptHash}: QueuedRequest, bucket: number): boolean {
     const {nodes, clock} = this.#host
-    if (bucket < 0 || length > LANE_REQUEST_BYTES_MAX || !this.#batch.takes(bucket, command.mayWake)) return false
-    if (!isWide && command.laneKeys!.first !== 1) return false
+    if (own < 0 || length > LANE_REQUEST_BYTES_MAX || !this.#batch.takes(bucket, command.mayWake)) return false
     if (command.isScript && nodes.detouredScripts.has(scriptHash, clock.nowMs)) return false
     return this.#reaches(bucket)
   }
@@ -179,6 +216,8 @@ export class LaneFlight implements LaneOwner {
       const {bytes, from, to, pieces} = one
       batch.dropNext()
       this.#host.counts.laneRequests += 1 + this.#queuedCount
+      if (this.#queuedCount > 0) this.watch.executed()
+      else if (talk.queue.head!.kind === 'watch' && bytes[from] !== MINUS) this.watch.add(one.lane!, talk.queue.head!)
       for (let i = 0; i < this.#queuedCount; i++) talk.answer(i === 0 ? OK : QUEUED)
       if (pieces === null) talk.answer(bytes, from, to)
       else talk.answerInPieces(pieces)
@@ -219,11 +258,14 @@ export class LaneFlight implements LaneOwner {
    */
   tick(): void {
     const {clock, nodes} = this.#host
-    for (const [endpoint, {stream, requests, usedAtMs}] of this.#lanes) {
-      const isIdle = requests.length === 0 && clock.nowMs - usedAtMs > STREAM_IDLE_MS
+    const wasMoving = this.watch.isMoving
+    if (!this.isUnderWay) this.reviewWatch()
+    for (const [endpoint, lane] of this.#lanes) {
+      const {stream, requests, usedAtMs} = lane
+      const isIdle = requests.length === 0 && lane !== this.watch.lane && clock.nowMs - usedAtMs > STREAM_IDLE_MS
       if (isIdle || stream.isDestroyed || (endpoint.isDead && nodes.hasGood)) this.#closeLane(endpoint)
     }
-    if (this.isUnderWay) this.progressed()
+    if (this.isUnderWay || wasMoving) this.progressed()
   }
 
   close(): void {

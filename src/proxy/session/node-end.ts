@@ -79,7 +79,12 @@ export class NodeEnd implements UplinkOwner {
       this.#talk.answer(OUTCOME_UNKNOWN)
       return true
     }
-    if (!isReady || (this.#patience.failures === 0 && this.lanes.begin(this.uplink.link!))) return false
+    if (!isReady || this.lanes.reviewWatch()) return false
+    if (this.#patience.failures === 0 && this.lanes.begin(this.uplink.link!)) return false
+    if (this.#talk.transaction.needsWatchAtNode(head!.kind)) {
+      this.lanes.watch.move(this.uplink, () => this.#talk.owner.wake())
+      return false
+    }
     this.lanes.report(this.uplink.link!)
     flight.send(this.uplink.link!, this.#takesBatches)
     return false

@@ -10,7 +10,7 @@ import {copyBytes} from '../../base/bytes.ts'
 import {BATCH_REQUESTS_MAX} from '../../client/routing/sent-batch.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
 import type {PutBack} from '../../protocol/put-back.ts'
-import type {Kind, KnownCommand} from '../commands/kinds.ts'
+import type {KeyBuckets, Kind, KnownCommand} from '../commands/kinds.ts'
 import type {Channel} from '../host.ts'
 
 export type Mode = 'on' | 'off' | 'skip'
@@ -21,7 +21,7 @@ const KEEPS_ORDER = 'requests in flight keep their places, because replies come 
 const NO_BYTES = Buffer.alloc(0)
 const NO_VIEW = new DataView(NO_BYTES.buffer, 0, 0)
 
-export class QueuedRequest {
+export class QueuedRequest implements KeyBuckets {
   readonly command: KnownCommand
   /** The command's kind, unless the request's arguments change it. */
   kind: Kind
@@ -42,9 +42,9 @@ export class QueuedRequest {
   named: {readonly name: string; attempts: number} | null = null
   /** For a blocking pop, describes how to push the element back. */
   putBack: PutBack | null = null
-  /** The bucket of the request's keys, or -1 if it cannot take a lane. */
   bucket = -1
-  /** For a script that can: the CRC-32 of its source or name. */
+  crosses = false
+  /** For a script that can take a lane: the CRC-32 of its source or name. */
   scriptHash = 0
   /** True for a write whose reply is short. A bundle has the requests that it stands for (bundle.ts). */
   mayJoinBundle = false

@@ -22,7 +22,8 @@ export class Transaction {
   isSpoiled = false
   /** True if a command was certainly refused in every attempt, including any attempt whose replies were lost. */
   isAlwaysSpoiled = false
-  watch: 'none' | 'held' | 'lost' = 'none'
+  /** A watch is `held` by the client's node, unless it is on a lane (lane-watch.ts). */
+  watch: 'none' | 'held' | 'on a lane' | 'lost' = 'none'
   /** How much of the open transaction has been sent on the current node connection. */
   atNode: 'nothing' | 'multi' | 'all' = 'all'
   /** True if a queued command is a setting, so that the reply to EXEC must be inspected. */
@@ -41,6 +42,11 @@ export class Transaction {
 
   get bytes(): number {
     return this.isSpoiled ? 0 : this.#bytes
+  }
+
+  /** True if a watch on a lane must move before the client's node gets such a request. A setting closes all lanes. */
+  needsWatchAtNode(kind: Kind): boolean {
+    return this.watch === 'on a lane' && (kind === 'multi' || kind === 'watch' || kind === 'setting')
   }
 
   note(kind: Kind): void {
@@ -64,7 +70,7 @@ export class Transaction {
 
   /** Called when the node no longer has the client's watches and queued commands, as after a lost connection. */
   lose(): void {
-    if (this.watch === 'held') this.watch = 'lost'
+    if (this.watch !== 'none') this.watch = 'lost'
     if (this.isOpen) this.atNode = 'nothing'
   }
 

@@ -16,6 +16,7 @@ import {Link} from './link.ts'
 import {MINUS, MULTI, PING, errorReply, lineText, startsWith} from './replies.ts'
 import {ReplyReader, type FrameSink} from './reply-reader.ts'
 import {encodeRequest} from '../../resp/request-encoder.ts'
+import {SPREAD_TAG} from '../../base/spread.ts'
 import type {Channel, ChannelListener, SessionHost} from '../host.ts'
 import type {Endpoint} from '../nodes/node-list.ts'
 import type {Conversation} from './conversation.ts'
@@ -160,6 +161,21 @@ export class Uplink implements ChannelListener {
     if (link.takesBatches || this.#host.clock.nowMs - link.helloAtMs < HELLO_MS) return true
     this.#askHello()
     return false
+  }
+
+  /**
+   * Sends WATCH requests that a lane has answered. A hand-back of EXEC would lose them, so its batch must not have an
+   * old stamp or tag. No request of the client may be in flight.
+   */
+  watch(requests: readonly Buffer[], done: (isWatching: boolean) => void): void {
+    let [owed, isWatching] = [requests.length, true]
+    this.#host.nodes.tags.set(this.#talk.settings.database, SPREAD_TAG)
+    this.#askHello()
+    for (const request of requests)
+      this.#ask(request, (_, isError) => {
+        isWatching &&= !isError
+        if (--owed === 0) done(isWatching)
+      })
   }
 
   stopBatches(): void {

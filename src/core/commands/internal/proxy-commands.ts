@@ -20,6 +20,7 @@ export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
     limits: host.clientLimits ?? DEFAULT_CLIENT_LIMITS,
     laneDatabase: databases.forwarding?.laneDatabase ?? null,
     hasWideLanes: databases.hasCommits,
+    hasCrossingLanes: databases.hasCommits && databases.spreadTransactions === 'atomic',
   }
 }
 

@@ -6,7 +6,7 @@ import {IS_TRANSACTION_CONTROL, RUNS_SCRIPT, type Command} from '../command/comm
 import {ELSEWHERE, type Context} from '../context.ts'
 import {bothBuckets} from '../database/key-buckets.ts'
 import {isElsewhere} from '../database/reach.ts'
-import {MANY_BUCKETS, NO_BUCKET} from '../session/session.ts'
+import {MANY_BUCKETS, NO_BUCKET, type Session} from '../session/session.ts'
 import {abortTransaction, endTransaction} from './transaction-queue.ts'
 import {requestRefusal, requestBucketOf, transactionBucketOf, transactionRefusal} from '../database/spread-buckets.ts'
 import {crosses, transactionCrosses} from '../database/crossing.ts'
@@ -22,7 +22,7 @@ export function enterSpread(c: Context, command: Command): boolean {
     command.fullName === 'dbflush'
       ? (session.batch?.bucket ?? NO_BUCKET)
       : requestBucketOf(engine.databases, command, request)
-  const refusal = requestRefusal(engine.databases, c, bucket, session.entryNode === '')
+  const refusal = requestRefusal(engine.databases, c, bucket, mayDrive(session))
   // Pass a cross-bucket request on instead of refusing it: only the master knows whether an earlier attempt ran it.
   if (refusal !== null && !(session.isPassingOn && refusal.startsWith('CROSSSLOT'))) {
     command.rejectedCalls++
@@ -39,6 +39,11 @@ export function enterSpread(c: Context, command: Command): boolean {
   return true
 }
 
+/** True if the session's request may become a transaction over several buckets, which this node then drives. */
+function mayDrive({entryNode, isPassingOn}: Session): boolean {
+  return entryNode === '' || isPassingOn
+}
+
 function scriptCrosses(c: Context, bucket: number): boolean {
   const {session, engine} = c
   return session.entryNode === '' && session.batch === null && crosses(engine.databases, session, c, bucket)
@@ -47,7 +52,7 @@ function scriptCrosses(c: Context, bucket: number): boolean {
 /** For EXEC: returns the transaction's bucket, MANY_BUCKETS if it may use several, or NO_BUCKET if it was refused. */
 export function spreadTransactionBucket(c: Context): number {
   const {session, engine} = c
-  const isOnEntry = session.entryNode === '' && session.batch === null
+  const isOnEntry = mayDrive(session) && session.batch === null
   const refusal = transactionRefusal(engine.databases, session, isOnEntry)
   if (refusal === null)
     return isOnEntry && transactionCrosses(engine.databases, session) ? MANY_BUCKETS : transactionBucketOf(session)

@@ -50,8 +50,8 @@ export class Session implements Watcher {
   /** The batch that a forwarded session's current request belongs to. Otherwise null. */
   batch: RunningBatch | null = null
   /**
-   * True if the current request belongs to another sender's batch and must be forwarded, even if this node is its
-   * master.
+   * True if the current request belongs to another sender's batch and must be forwarded or driven as a transaction,
+   * even if this node is its master.
    */
   isPassingOn = false
 

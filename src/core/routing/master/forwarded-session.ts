@@ -41,7 +41,7 @@ import {BranchRunner} from './branch-runner.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from '../host.ts'
-import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {CrossingDispatch} from '../crossing/crossing.ts'
 import type {SessionState} from '../stream-protocol.ts'
 import type {Stream, StreamReader} from '../../../tunnel/stream.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -54,7 +54,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly #engine: ForwardingEngine
   readonly #session: Session
   readonly #stream: Stream
-  readonly #dispatch: Dispatch
+  readonly #dispatch: CrossingDispatch
   readonly #header = new BatchHeader()
   readonly #batches: BatchRunner
   readonly #unfinished: Map<string, BatchRunner>
@@ -72,7 +72,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   #owesTransaction = false
 
   constructor(
-    dispatch: Dispatch,
+    dispatch: CrossingDispatch,
     host: ForwardingHost,
     unfinished: Map<string, BatchRunner>,
     stream: Stream,

@@ -3,7 +3,8 @@
  * of an ordinary batch, so later attempts find their receipts. A request that cannot run here is handed back, and so
  * are the later ones for its bucket. The lane stays open.
  *
- * A transaction counts as one request, from MULTI to EXEC, and gets only the reply of EXEC.
+ * A transaction counts as one request, from MULTI to EXEC, and gets only the reply of EXEC. A proxy's request over
+ * several buckets goes to lane-driver.ts.
  *
  * Hot path: `npm run bench -- spread`.
  */
@@ -13,24 +14,26 @@ import {isOutside} from '../../../record/receipt.ts'
 import {LaneHeader, isHandedBack, writeHandBack} from '../../../tunnel/lane-header.ts'
 import {isSurelyPermitted} from '../../execution/admission/guard.ts'
 import {DONE, ELSEWHERE, PARKED} from '../../execution/context.ts'
-import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
+import {NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
 import {takesLane} from '../plain.ts'
 import {notifiesOfWrites} from '../waking.ts'
 import {BatchRunner, type BatchSource} from './batch-runner.ts'
-import {IS_TRANSACTION_CONTROL, RUNS_SCRIPT, type Command} from '../../execution/command/command.ts'
-import {spreadBucketOf} from '../../execution/database/spread-buckets.ts'
-import {bothBuckets} from '../../execution/database/key-buckets.ts'
+import {IS_READ_ONLY, IS_TRANSACTION_CONTROL, RUNS_SCRIPT, type Command} from '../../execution/command/command.ts'
+import {spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
 import {scriptName} from '../../execution/database/strays.ts'
-import {endTransaction} from '../../execution/admission/transaction-queue.ts'
-import type {Request} from '../../../resp/request.ts'
+import {endQueue, endWatches} from '../../execution/admission/transaction-queue.ts'
+import {copyRequest, type Request} from '../../../resp/request.ts'
+import {isCrossing} from '../../execution/database/crossing.ts'
+import {takeQueue} from '../entry/take-transaction.ts'
+import {LaneDriver} from './lane-driver.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClientConnection, ForwardingEngine} from '../host.ts'
-import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {CrossingDispatch} from '../crossing/crossing.ts'
 
 const PLUS = 43
 
 export class LaneRunner implements BatchSource {
-  readonly #dispatch: Dispatch
+  readonly #dispatch: CrossingDispatch
   readonly #connection: ClientConnection
   readonly #runner: BatchRunner
   /** True if the sender is a proxy, so that no node has looked at the requests yet. */
@@ -44,13 +47,15 @@ export class LaneRunner implements BatchSource {
   #writeEnd = 0
   /** The buckets for which this batch has handed a request back. */
   #handedBack: Set<number> | null = null
-  /** True once the batch has had a request without one bucket. All later ones are then handed back. */
+  /** True once a request without one bucket was handed back. So are all later ones of the batch then. */
   #isSpoiled = false
-  /** The bucket of the open transaction, or MANY_BUCKETS if it will be handed back. Null outside a transaction. */
-  #queuedBucket: number | null = null
+  /** A `refused` transaction will be handed back. */
+  #transaction: 'none' | 'open' | 'refused' = 'none'
+  /** Null until a request has needed it. */
+  driver: LaneDriver | null = null
 
   constructor(
-    dispatch: Dispatch,
+    dispatch: CrossingDispatch,
     connection: ClientConnection,
     unfinished: Map<string, BatchRunner>,
     sender: 'node' | 'proxy',
@@ -98,38 +103,84 @@ export class LaneRunner implements BatchSource {
   execute(request: Request, out: ReplyWriter): number {
     const command = this.#dispatch.engine.table.resolve(request)
     const isControl = command !== null && (command.bits & IS_TRANSACTION_CONTROL) !== 0
-    if (this.#queuedBucket === null ? isControl && command.fullName === 'multi' : command?.fullName !== 'exec')
+    if (this.#transaction === 'none' ? isControl && command.fullName === 'multi' : command?.fullName !== 'exec')
       return this.#queue(command, request, out)
-    const bucket = this.#queuedBucket ?? this.#bucketOf(command, request)
-    this.#isSpoiled ||= bucket < 0
-    const verdict = this.#isSpoiled ? ELSEWHERE : this.#tryToRun(command!, request, bucket, out)
+    const bucket = this.#bucketOfNext(command, request)
+    const isDriven = bucket !== NO_BUCKET && this.#mayDrive(command!, request, bucket)
+    this.#isSpoiled ||= bucket < 0 && !isDriven
+    let verdict = ELSEWHERE
+    if (!this.#isSpoiled)
+      verdict = isDriven ? this.#drive(command!, request, out) : this.#tryToRun(command!, request, bucket, out)
     if (verdict === PARKED) return verdict
-    this.#queuedBucket = null
+    this.#transaction = 'none'
     this.#next++
-    if (verdict !== ELSEWHERE) return verdict
-    this.split(out)
-    return DONE
+    if (verdict === ELSEWHERE) this.split(out)
+    if (isControl && !isDriven) this.#forgetEmptyWatch()
+    return verdict === ELSEWHERE ? DONE : verdict
   }
 
-  /** Negative if the request may not travel on a lane. */
-  #bucketOf(command: Command | null, request: Request): number {
-    const fits = command !== null && takesLane(command) && command.acceptsArity(request.argc)
-    return fits ? spreadBucketOf(command, request) : MANY_BUCKETS
+  /** For EXEC, WATCH and any command outside a transaction. NO_BUCKET if it may not travel on a lane. */
+  #bucketOfNext(command: Command | null, request: Request): number {
+    if (this.#transaction !== 'none')
+      return this.#transaction === 'open' ? transactionBucketOf(this.#connection.session) : NO_BUCKET
+    const isWatch = this.#isOfProxy && command?.fullName === 'watch' && request.argc > 1
+    return isWatch || fitsLane(command, request) ? spreadBucketOf(command!, request) : NO_BUCKET
+  }
+
+  /** A WATCH that has failed leaves its bucket in the session, where the next transaction would find it. */
+  #forgetEmptyWatch(): void {
+    const {session} = this.#connection
+    if (session.watched.size === 0) endWatches({session, effects: this.#dispatch.engine.effects})
   }
 
   /** Runs MULTI, or queues a command. If one is refused, the client's own node must do that, in its place. */
   #queue(command: Command | null, request: Request, out: ReplyWriter): number {
-    const before = this.#queuedBucket
-    // A script may turn out to need another bucket, and the commands before it could then not be undone.
-    const own = before === null ? NO_BUCKET : runsScript(command) ? MANY_BUCKETS : this.#bucketOf(command, request)
-    const bucket = before === null ? NO_BUCKET : own < 0 ? MANY_BUCKETS : bothBuckets(before, own)
+    const before = this.#transaction
     const start = out.pos
-    if (before === null) this.#enter(NO_BUCKET, 0, 0)
-    const isRun = bucket !== MANY_BUCKETS && this.#mayRun(command!, request, false)
+    if (before === 'none') this.#enter(NO_BUCKET, 0, 0)
+    const fits = before === 'none' || (before === 'open' && fitsLane(command, request))
+    const isRun = fits && this.#mayRun(command!, request, false)
     if (isRun && this.run(request, out) === PARKED) return PARKED
-    this.#queuedBucket = isRun && out.buf[start] === PLUS ? bucket : MANY_BUCKETS
+    this.#transaction = isRun && out.buf[start] === PLUS ? 'open' : 'refused'
     out.rewind(start)
     return DONE
+  }
+
+  /** True if the request is a transaction over several buckets, and its batch lets it have a receipt if it needs one. */
+  #mayDrive(command: Command, request: Request, bucket: number): boolean {
+    if (bucket >= 0 && this.#transaction === 'none' && !runsScript(command)) return false
+    const {session} = this.#connection
+    const {batch, count} = this.#lane
+    const commands = session.inTransaction ? session.queue : [{command, request}]
+    const isWatched = session.inTransaction && session.watched.size > 0
+    const isRead = !isWatched && commands.every((one) => (one.command.bits & IS_READ_ONLY) !== 0)
+    if (!this.#isOfProxy || (batch === 0 ? !isRead : count > 1)) return false
+    return isCrossing(this.#dispatch.engine.databases, session, {command, request})
+  }
+
+  #drive(command: Command, request: Request, out: ReplyWriter): number {
+    const {session} = this.#connection
+    const {inTransaction} = session
+    this.#enter(NO_BUCKET, 0, 0)
+    this.#isSpoiled = !this.#mayRun(command, request, this.#lane.batch !== 0)
+    if (this.#isSpoiled) return ELSEWHERE
+    session.isPassingOn = true
+    const verdict = this.run(request, out)
+    session.isPassingOn = false
+    if (verdict !== ELSEWHERE) return verdict
+    this.driver ??= new LaneDriver(this.#dispatch, this.#connection, () => (this.#isSpoiled = true))
+    const name = {session: this.#lane.session, batch: this.#lane.batch, stamp: this.#stamp}
+    this.driver.drive(
+      name,
+      inTransaction ? takeQueue(session) : [{command, request: copyRequest(request)}],
+      inTransaction,
+    )
+    return DONE
+  }
+
+  /** A first attempt needs no earlier receipt, so it need not wait until this node has caught up with its stamp. */
+  get #stamp(): number {
+    return Math.min(this.#lane.stamp, this.#dispatch.engine.cluster?.appliedIndex ?? 0)
   }
 
   #tryToRun(command: Command, request: Request, bucket: number, out: ReplyWriter): number {
@@ -156,8 +207,7 @@ export class LaneRunner implements BatchSource {
     header.bucket = bucket
     header.first = position
     header.end = header.writeEnd = writeEnd
-    // A first attempt needs no earlier receipt, so it need not wait until this node has caught up with its stamp.
-    header.stamp = Math.min(this.#lane.stamp, this.#dispatch.engine.cluster?.appliedIndex ?? 0)
+    header.stamp = this.#stamp
     this.#runner.begin(header, this.#user)
   }
 
@@ -198,11 +248,16 @@ export class LaneRunner implements BatchSource {
   split(out: ReplyWriter): void {
     const {session} = this.#connection
     session.strayed = null
-    if (session.inTransaction) endTransaction({session, effects: this.#dispatch.engine.effects})
+    // The watches stay, because the proxy asks about them when it moves them to the client's node.
+    endQueue(session)
     this.#handedBack ??= new Set()
     this.#handedBack.add(this.#bucket)
     writeHandBack(out, this.#lane.session)
   }
+}
+
+function fitsLane(command: Command | null, {argc}: Request): boolean {
+  return command !== null && takesLane(command) && command.acceptsArity(argc)
 }
 
 function runsScript(command: Command | null): boolean {

@@ -11,16 +11,16 @@ import type {LaneState} from '../../../protocol/proxy-talk.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Stream, StreamReader} from '../../../tunnel/stream.ts'
-import type {ClientConnection, ForwardingHost, Router} from '../host.ts'
-import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from '../host.ts'
+import type {CrossingDispatch} from '../crossing/crossing.ts'
 import type {BatchRunner} from './batch-runner.ts'
 import type {User} from '../../execution/acl/user.ts'
 import type {Users} from '../../execution/acl/users.ts'
 
 export class ProxyLane implements Router, StreamReader {
-  readonly isWaiting = false
   readonly isBlocked = false
   readonly stopsAtClose = true
+  readonly #engine: ForwardingEngine
   readonly #connection: ClientConnection
   readonly #stream: Stream
   readonly #runner: LaneRunner
@@ -29,7 +29,7 @@ export class ProxyLane implements Router, StreamReader {
   #isThrottled = false
 
   constructor(
-    dispatch: Dispatch,
+    dispatch: CrossingDispatch,
     host: ForwardingHost,
     unfinished: Map<string, BatchRunner>,
     stream: Stream,
@@ -44,6 +44,7 @@ export class ProxyLane implements Router, StreamReader {
     session.isNoTouch = state.isNoTouch
     session.user = loginOf(engine.users, state) ?? engine.users.nobody
     session.isAuthenticated = true
+    this.#engine = engine
     this.#user = session.user.name
     this.#stream = stream
     this.#connection = host.connect(session, stream)
@@ -51,13 +52,26 @@ export class ProxyLane implements Router, StreamReader {
     this.#runner = new LaneRunner(dispatch, this.#connection, unfinished, 'proxy')
   }
 
+  get isWaiting(): boolean {
+    return this.#runner.driver?.isWaiting ?? false
+  }
+
   execute(request: Request, out: ReplyWriter): number {
+    if (this.isWaiting) return this.#runner.driver!.park()
     if (!this.#runner.takesNext()) {
-      if (!this.#runner.begin(request, this.#user)) this.close()
+      if (request.argc === 1 && request.len[0] === 0) this.#reportWatch(out)
+      else if (!this.#runner.begin(request, this.#user)) this.close()
       return DONE
     }
     this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
     return this.#isThrottled ? PARKED : this.#runner.execute(request, out)
+  }
+
+  /** Answers ASK_WATCH. Without a lease, another master may have changed the keys. */
+  #reportWatch(out: ReplyWriter): void {
+    const {watched, isDirty} = this.#connection.session
+    this.#engine.gate?.touchLease()
+    out.integer(Number(watched.size > 0 && !isDirty))
   }
 
   beforeSeal(): void {
@@ -69,10 +83,11 @@ export class ProxyLane implements Router, StreamReader {
   }
 
   drain(then: () => void): void {
-    then()
+    this.#runner.driver!.drain(then)
   }
 
   close(): void {
+    this.#runner.driver?.close()
     this.#stream.destroy()
   }
 
