@@ -121,6 +121,19 @@ function mergeDense(registers: DataView, value: DataView): void {
   }
 }
 
+/** Stores `registers` (one byte each) in a dense value. `changed` gets offsets of two bytes that cover all changes. */
+export function packDense(registers: DataView, value: DataView, changed: (at: number) => void): void {
+  for (let i = 0, at = HEADER_BYTES; i < REGISTERS; i += 4, at += 3) {
+    const ranks = registers.getInt32(i, true)
+    const packed = (ranks & 0x3f) | ((ranks >> 2) & 0xfc0) | ((ranks >> 4) & 0x3f000) | ((ranks >> 6) & 0xfc0000)
+    const old = value.getInt32(at - 1, true)
+    if (old >>> 8 === packed) continue
+    value.setInt32(at - 1, (old & 0xff) | (packed << 8), true)
+    changed(at)
+    changed(at + 1)
+  }
+}
+
 /** The registers, a byte each; null if the value is corrupt. */
 export function registersOf(value: Buffer): Uint8Array | null {
   const registers = new Uint8Array(REGISTERS)

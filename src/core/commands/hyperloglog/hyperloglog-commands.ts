@@ -15,8 +15,8 @@ import {REGISTERS, estimate, observe} from './registers.ts'
 import {Sketch} from './sketch.ts'
 import {stringBytes} from '../../storage/types/string/string-store.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
-import type {Context} from '../../execution/context.ts'
-import type {Steps} from '../../execution/running/generator-job.ts'
+import type {CommandPort, Context} from '../../execution/context.ts'
+import type {ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 
 /** Costs in a job's budget: merging all registers of a value, and finding one register in the sparse encoding. */
 const MERGE_COST = 100
@@ -49,11 +49,14 @@ function pfcount(c: Context): void {
   if (c.argc === 2) return countOne(c)
   const sources = sourcesOf(c)
   if (sources === null) return
-  startSteps(c, {isReadOnly: true}, function* ({out}) {
-    const union = yield* unionOf(sources)
-    if (union === null) out.error(ERR_CORRUPT)
-    else out.bigint(estimate(union.registers))
-  })
+  startSteps(c, {isReadOnly: true}, () => countUnion(sources))
+}
+
+function* countUnion(sources: readonly LockedKey[]): Steps<ReplyHead> {
+  const union = yield* unionOf(sources)
+  if (union === null) return (out) => out.error(ERR_CORRUPT)
+  const count = estimate(union.registers)
+  return (out) => out.bigint(count)
 }
 
 function countOne(c: Context): void {
@@ -78,26 +81,29 @@ function pfmerge(c: Context): void {
   if (isKeyTooLong(c, 1)) return
   const sources = sourcesOf(c)
   if (sources === null) return
-  const {engine, keyspace} = c
+  const {engine} = c
   const target = new LockedKey(c, 1)
-  startSteps(c, {isReadOnly: false}, function* ({out}) {
-    const union = yield* unionOf(sources)
-    if (union === null) return out.error(ERR_CORRUPT)
-    const node = target.find()
-    const value = node === 0 ? null : stringBytes(keyspace.memory, node)
-    const sketch = new Sketch().open(value, keyspace.types.strings.sparseBytesMax)
-    if (union.hasDense) sketch.makeDense()
-    for (let i = 0; i < REGISTERS; i++) {
-      if (union.registers[i] === 0) continue
-      if (!sketch.raise(i, union.registers[i]!)) return out.error(ERR_CORRUPT)
-      if (!sketch.isDense) yield SPARSE_COST
-    }
-    sketch.markStale()
-    target.find()
-    applyEdit(engine, target.change, sketch.toEdit())
-    target.notify(EVENT_STRING, 'pfadd')
-    out.ok()
-  })
+  startSteps(c, {isReadOnly: false}, () => storeUnion(engine, target, sources))
+}
+
+/** The target is among the sources, if it exists. */
+function* storeUnion(engine: CommandPort, target: LockedKey, sources: readonly LockedKey[]): Steps<ReplyHead> {
+  const {memory, types} = engine.keyspace
+  const union = yield* unionOf(sources)
+  if (union === null) return (out) => out.error(ERR_CORRUPT)
+  const node = target.find()
+  const sketch = new Sketch().open(node === 0 ? null : stringBytes(memory, node), types.strings.sparseBytesMax)
+  for (let i = 0; i < REGISTERS && !union.hasDense && !sketch.isDense; i++) {
+    if (union.registers[i] === 0) continue
+    if (!sketch.raise(i, union.registers[i]!)) return (out) => out.error(ERR_CORRUPT)
+    yield SPARSE_COST
+  }
+  if (union.hasDense || sketch.isDense) sketch.setDense(union.registers)
+  sketch.markStale()
+  target.find()
+  applyEdit(engine, target.change, sketch.toEdit())
+  target.notify(EVENT_STRING, 'pfadd')
+  return (out) => out.ok()
 }
 
 /** The command's keys that exist; null if an error was written. */

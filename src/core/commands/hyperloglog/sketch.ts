@@ -18,6 +18,7 @@ import {
   denseOffset,
   encodeRun,
   isDense,
+  packDense,
   readDense,
   registersOf,
   runBytes,
@@ -25,7 +26,7 @@ import {
   runValue,
   writeDense,
 } from './format.ts'
-import {REGISTERS} from './registers.ts'
+import {viewOf} from '../../../base/bytes.ts'
 import type {StringEdit} from '../string/string-patch.ts'
 
 /** Runs that are looked at for equal neighbours after a change. */
@@ -35,6 +36,7 @@ const PATCHES_MAX = 200
 
 export class Sketch {
   readonly #bytes = Buffer.alloc(SPARSE_BYTES_MAX + 1)
+  readonly #view = new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.length)
   #length = 0
   #sparseBytesMax = 0
   /** All bytes from here on have changed ... */
@@ -73,8 +75,7 @@ export class Sketch {
     if (!this.isDense) return this.#raiseSparse(index, rank)
     if (readDense(this.#bytes, index) >= rank) return true
     writeDense(this.#bytes, index, rank)
-    if (this.#changedAt.length < PATCHES_MAX) this.#changedAt.push(denseOffset(index))
-    else this.#changedFrom = 0
+    this.#changed(denseOffset(index))
     return true
   }
 
@@ -82,12 +83,21 @@ export class Sketch {
   makeDense(): boolean {
     if (this.isDense) return true
     const registers = registersOf(this.value)
-    if (registers === null) return false
+    if (registers !== null) this.setDense(registers)
+    return registers !== null
+  }
+
+  /** Replaces all registers, which are given as one byte each. */
+  setDense(registers: Uint8Array): void {
+    if (!this.isDense) this.#changedFrom = 0
     this.#bytes[ENCODING_AT] = DENSE
-    for (let i = 0; i < REGISTERS; i++) writeDense(this.#bytes, i, registers[i]!)
     this.#length = DENSE_BYTES
-    this.#changedFrom = 0
-    return true
+    packDense(viewOf(registers), this.#view, this.#changed)
+  }
+
+  readonly #changed = (at: number): void => {
+    if (this.#changedAt.length < PATCHES_MAX) this.#changedAt.push(at)
+    else this.#changedFrom = 0
   }
 
   /** The estimate in the header no longer holds. */

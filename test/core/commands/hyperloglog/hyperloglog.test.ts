@@ -29,6 +29,25 @@ test('records follow a value from sparse to dense, and are small for one registe
   subject.expectSound()
 })
 
+test('a merge of dense values has the highest registers, and records only those that change', () => {
+  const subject = new RecordedEngine()
+  const registers = (key: string): number[] => subject.run('PFDEBUG', 'GETREG', key) as number[]
+  subject.run('PFADD', '{t}all', ...numbers(0, 5000))
+  subject.run('PFADD', '{t}more', ...numbers(5000, 5000))
+  for (const [added, bytesMax] of [
+    [0, 13_000],
+    [20, 2000],
+    [0, 100],
+  ] as const) {
+    subject.run('PFADD', '{t}more', ...numbers(-added, added))
+    const more = registers('{t}more')
+    const highest = registers('{t}all').map((rank, i) => Math.max(rank, more[i]!))
+    expect(subject.recordBytes('PFMERGE', '{t}all', '{t}more')).toBeLessThan(bytesMax)
+    expect(registers('{t}all')).toEqual(highest)
+  }
+  subject.expectSound()
+})
+
 test.each<[string, (subject: RecordedEngine) => unknown]>([
   ['writes are paused', (subject) => subject.run('CLIENT', 'PAUSE', 1000, 'WRITE')],
   ['writes are refused', (subject) => subject.run('CONFIG', 'SET', 'min-replicas-to-write', 1)],
