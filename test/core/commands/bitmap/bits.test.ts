@@ -34,6 +34,16 @@ describe('bits', () => {
     expect(subject.run('BITCOUNT', KEY)).toBe(80_000)
   })
 
+  it.each([0, 1])('of the value %i are found after long runs without one', (bit) => {
+    const subject = new TestEngine()
+    for (const place of [0, 65_535, 65_536, 65_537, 131_071, 400_003, 799_999]) {
+      subject.run('SET', KEY, Buffer.alloc(100_000, bit === 1 ? 0 : 255))
+      subject.run('SETBIT', KEY, place, bit)
+      expect(subject.run('BITPOS', KEY, bit)).toBe(place)
+      expect(subject.run('BITPOS', KEY, bit, place + 1, 800_000, 'BIT')).toBe(-1)
+    }
+  })
+
   it('are counted and found in any range', async () => {
     const subject = started()
     await fc.assert(

@@ -8,6 +8,10 @@ import {newKernel, type Kernel} from '../../../../search/vector/kernel.ts'
 const KERNEL_BYTES_MIN = 2048
 const KERNEL_WINDOW_BYTES = 16 * 1024
 
+const RUN_BYTES = 8 * 1024
+/** For each bit, bytes that lack it. Comparing with them is several times as fast as a loop over words. */
+const RUNS_WITHOUT = [Buffer.alloc(RUN_BYTES, 0xff), Buffer.alloc(RUN_BYTES)]
+
 let counter: (Pick<Kernel, 'countBits'> & {readonly window: Uint8Array}) | null = null
 
 export const AND = 0
@@ -65,18 +69,28 @@ export function firstBit(byte: number, bit: number): number {
 export function findByte(view: DataView, from: number, end: number, bit: number): number {
   const without = bit === 1 ? 0 : -1
   let at = from
+  while (at + RUN_BYTES <= end && view.getInt32(at, true) === without && isRun(view, at, bit)) at += RUN_BYTES
   while (at + 4 <= end && view.getInt32(at, true) === without) at += 4
   while (at < end && view.getInt8(at) === without) at++
   return at
 }
 
+function isRun({buffer, byteOffset}: DataView, at: number, bit: number): boolean {
+  return RUNS_WITHOUT[bit]!.equals(new Uint8Array(buffer, byteOffset + at, RUN_BYTES))
+}
+
 /** Combines `view[from, from + length)` into `to[at, at + length)` with AND, OR or XOR. */
 export function joinBits(how: number, to: DataView, at: number, view: DataView, from: number, length: number): void {
   const words = length - (length & 3)
-  if (how === AND) for (let i = 0; i < words; i += 4) to.setInt32(at + i, to.getInt32(at + i) & view.getInt32(from + i))
+  if (how === AND)
+    for (let i = 0; i < words; i += 4)
+      to.setInt32(at + i, to.getInt32(at + i, true) & view.getInt32(from + i, true), true)
   else if (how === OR) {
-    for (let i = 0; i < words; i += 4) to.setInt32(at + i, to.getInt32(at + i) | view.getInt32(from + i))
-  } else for (let i = 0; i < words; i += 4) to.setInt32(at + i, to.getInt32(at + i) ^ view.getInt32(from + i))
+    for (let i = 0; i < words; i += 4)
+      to.setInt32(at + i, to.getInt32(at + i, true) | view.getInt32(from + i, true), true)
+  } else
+    for (let i = 0; i < words; i += 4)
+      to.setInt32(at + i, to.getInt32(at + i, true) ^ view.getInt32(from + i, true), true)
   for (let i = words; i < length; i++) {
     const [a, b] = [to.getUint8(at + i), view.getUint8(from + i)]
     to.setUint8(at + i, how === AND ? a & b : how === OR ? a | b : a ^ b)
@@ -94,13 +108,13 @@ export function addSharedBits(
 ): void {
   const words = length - (length & 3)
   for (let i = 0; i < words; i += 4)
-    shared.setInt32(i, shared.getInt32(i) | (a.getInt32(aFrom + i) & b.getInt32(bFrom + i)))
+    shared.setInt32(i, shared.getInt32(i, true) | (a.getInt32(aFrom + i, true) & b.getInt32(bFrom + i, true)), true)
   for (let i = words; i < length; i++)
     shared.setUint8(i, shared.getUint8(i) | (a.getUint8(aFrom + i) & b.getUint8(bFrom + i)))
 }
 
 export function invertBits(to: DataView, at: number, length: number): void {
   const words = length - (length & 3)
-  for (let i = 0; i < words; i += 4) to.setInt32(at + i, ~to.getInt32(at + i))
+  for (let i = 0; i < words; i += 4) to.setInt32(at + i, ~to.getInt32(at + i, true), true)
   for (let i = words; i < length; i++) to.setUint8(at + i, ~to.getUint8(at + i))
 }
