@@ -28,6 +28,7 @@ import {noticeOf} from '../../protocol/proxy-talk.ts'
 import {lastWords} from './last-words.ts'
 import {Output} from './output.ts'
 import {copyRequest, releaseRequest} from '../../resp/request.ts'
+import {bytesOf} from '../../record/frames/frame-rows.ts'
 import type {Barrier} from '../../core/cluster/replication/gate.ts'
 import type {ClientConnection, Router} from '../../core/routing/host.ts'
 import type {Pool} from './connection-pool.ts'
@@ -40,6 +41,8 @@ export type ConnectionPool = Pool<Connection>
 
 /** The replies to one chunk of input are passed to the turn in pieces of about this size. */
 const REPLY_PIECE_BYTES = 256 * 1024
+/** A late reply up to this size joins the turn's other replies, which is cheaper than a write of its own. */
+const COPIED_BYTES_MAX = 64 * 1024
 /** A request buffer above this size counts towards a forced garbage collection when it is released. */
 const LARGE_BYTES = 1024 * 1024
 /**
@@ -208,13 +211,17 @@ export class Connection implements ClientConnection, Recipient {
     }
   }
 
-  /** Like `complete`, with a reply that is already encoded. The pieces are not copied. */
+  /** Like `complete`, with a reply that is already encoded. The pieces of a long one are not copied. */
   completeWith(pieces: readonly Buffer[]): void {
     if (this.#isClosed || this.#isEnding) return
-    this.#meterLate(pieces.reduce((sum, {length}) => sum + length, 0))
+    const bytes = bytesOf(pieces)
     const {router} = this
-    if (!this.session.isAnswerMuted)
-      this.relayPieces(router?.lanes?.keepPieces(pieces) ?? router?.frame?.(pieces) ?? pieces)
+    this.#meterLate(bytes)
+    const own = this.session.isAnswerMuted
+      ? []
+      : (router?.lanes?.keepPieces(pieces) ?? router?.frame?.(pieces) ?? pieces)
+    if (bytes <= COPIED_BYTES_MAX) return this.complete((out) => own.forEach((piece) => out.raw(piece)))
+    if (!this.session.isAnswerMuted) this.relayPieces(own)
     this.complete(() => undefined)
   }
 
