@@ -4,7 +4,7 @@
  */
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {ERR_WRONG_TYPE} from '../../execution/context.ts'
-import {startSteps, type Steps} from '../../execution/running/generator-job.ts'
+import {startSteps, type JobContext, type ReplyHead, type Steps} from '../../execution/running/generator-job.ts'
 import {LockedKey} from '../../execution/running/locked-key.ts'
 import {pageView, valueLength, valueOffset} from '../../storage/keyspace/node.ts'
 import {keyWithValue, notifySet, setLarge, takesSteps, type LongSet} from './jobs-value.ts'
@@ -30,11 +30,12 @@ export function digest(c: Context): void {
   if (node === 0) return c.out.null()
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   const key = new LockedKey(c, 1)
-  startSteps(c, {isReadOnly: true}, function* ({out}) {
-    const found = yield* digestOf(key)
-    if (found === null) out.null()
-    else out.bulkString(found)
-  })
+  startSteps(c, {isReadOnly: true}, () => giveDigest(key))
+}
+
+function* giveDigest(key: LockedKey): Steps<ReplyHead> {
+  const found = yield* digestOf(key)
+  return (out) => (found === null ? out.null() : out.bulkString(found))
 }
 
 /**
@@ -50,32 +51,41 @@ export function readCondition(c: Context, i: number): DigestCondition | null {
 /** DELEX of a key that is a string. */
 export function deleteIfDigest(c: Context, condition: DigestCondition): void {
   const key = new LockedKey(c, 1)
-  startSteps(c, {isReadOnly: false}, function* ({out}) {
-    const isMet = yield* meets(key, condition)
-    const node = key.find()
-    if (!isMet || node === 0) return out.integer(0)
-    key.effects.delete(key.change.bucket, node)
-    key.notify(EVENT_GENERIC, 'del')
-    out.integer(1)
-  })
+  startSteps(c, {isReadOnly: false}, () => deleteIfMet(key, condition))
+}
+
+function* deleteIfMet(key: LockedKey, condition: DigestCondition): Steps<ReplyHead> {
+  const isMet = yield* meets(key, condition)
+  const node = key.find()
+  if (!isMet || node === 0) return (out) => out.integer(0)
+  key.effects.delete(key.change.bucket, node)
+  key.notify(EVENT_GENERIC, 'del')
+  return (out) => out.integer(1)
 }
 
 /** SET of a key that is a string. `isOldWanted`: with GET. */
 export function setIfDigest(c: Context, condition: DigestCondition, how: LongSet, isOldWanted: boolean): void {
   const key = keyWithValue(c, how)
   const isLarge = takesSteps(c, key.change.valueLen)
-  startSteps(c, {isReadOnly: false}, function* (job) {
-    const {out} = job
-    const isMet = yield* meets(key, condition)
-    const node = key.find()
-    if (isOldWanted && node !== 0) out.bulkBuffer(stringBytes(key.effects.keyspace.memory, node))
-    else if (isOldWanted || !isMet) out.null()
-    else out.ok()
-    if (!isMet) return
-    if (isLarge) return yield* setLarge(job, key, how)
-    key.effects.apply(key.change)
-    notifySet(key, how)
-  })
+  startSteps(c, {isReadOnly: false}, (job) => setIfMet(job, key, condition, {how, isOldWanted, isLarge}))
+}
+
+function* setIfMet(
+  job: JobContext,
+  key: LockedKey,
+  condition: DigestCondition,
+  {how, isOldWanted, isLarge}: {how: LongSet; isOldWanted: boolean; isLarge: boolean},
+): Steps {
+  const {out} = job
+  const isMet = yield* meets(key, condition)
+  const node = key.find()
+  if (isOldWanted && node !== 0) out.bulkBuffer(stringBytes(key.effects.keyspace.memory, node))
+  else if (isOldWanted || !isMet) out.null()
+  else out.ok()
+  if (!isMet) return
+  if (isLarge) return yield* setLarge(job, key, how)
+  key.effects.apply(key.change)
+  notifySet(key, how)
 }
 
 function* meets(key: LockedKey, condition: DigestCondition): Steps<boolean> {

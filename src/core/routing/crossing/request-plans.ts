@@ -24,25 +24,26 @@ export function* queuePlan(outer: RequestPlanner, queue: readonly QueuedCommand[
   const p = {...outer, isAlone: false}
   const flags = moreFlags | NEEDS_ROOM | (p.proto === 3 ? IN_RESP3 : 0)
   const replies: Buffer[] = []
-  let steps: Step[] = []
-  function* runSteps(isLast: boolean): Plan<void> {
-    const results = yield {calls: steps.flatMap(({calls}) => calls), isLast, flags}
-    let at = 0
-    for (const {calls, merge} of steps) replies.push(merge(results.slice(at, (at += calls.length))))
-    steps = []
-  }
+  const steps: Step[] = []
   // A command without keys cannot be undone, so it runs only when the watched keys and all known buckets are held.
   if (queue.some(isBeyondUndo)) yield {calls: [], holds: queue.flatMap(declaredBuckets)}
   for (const queued of queue) {
     const step = stepOf(p, queued)
     if (step !== null) steps.push(step)
     else {
-      if (steps.length > 0) yield* runSteps(false)
+      if (steps.length > 0) yield* runSteps(steps.splice(0), {isLast: false, flags}, replies)
       replies.push(yield* within(commandPlan(p, queued), (round) => ({...round, isLast: false})))
     }
   }
-  yield* runSteps(true)
+  yield* runSteps(steps, {isLast: true, flags}, replies)
   return arrayOf(replies)
+}
+
+/** Runs the steps as one round, and adds their replies. */
+function* runSteps(steps: readonly Step[], round: Omit<Round, 'calls'>, replies: Buffer[]): Plan<void> {
+  const results = yield {...round, calls: steps.flatMap(({calls}) => calls)}
+  let at = 0
+  for (const {calls, merge} of steps) replies.push(merge(results.slice(at, (at += calls.length))))
 }
 
 function isBeyondUndo({command: {bits, firstKey, spec}}: QueuedCommand): boolean {

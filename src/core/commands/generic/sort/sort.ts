@@ -10,7 +10,7 @@ import {withHandlers} from '../../../execution/handlers.ts'
 import {LockedKey} from '../../../execution/running/locked-key.ts'
 import {Rows} from './rows.ts'
 import {NO_ELEMENTS, costOf, select} from './selection.ts'
-import {readSortOptions} from './sort-options.ts'
+import {readSortOptions, type SortOptions} from './sort-options.ts'
 import {SORT_SPECS} from './sort-specs.ts'
 import {storeList} from './store-list.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
@@ -43,13 +43,20 @@ function sort(c: Context, mayStore: boolean): void {
   const locksBucket = by !== null || gets.some((pattern) => pattern.readsKeys)
   // The reply may show any key of the bucket, so it waits until the replicas have all of them.
   if (locksBucket) c.engine.gate?.touch(c.bucket, target !== null)
-  startSteps(c, {isReadOnly: target === null, locksBucket}, function* (job) {
-    const {out} = job
-    const selection = node === 0 ? NO_ELEMENTS : yield* select(source, options)
-    if (selection === null) out.error("ERR One or more scores can't be converted into double")
-    else if (target === null) yield* give(out, selection, gets)
-    else yield* store(job, selection, gets, target)
-  })
+  const found = node === 0 ? null : source
+  startSteps(c, {isReadOnly: target === null, locksBucket}, (job) => sortInSteps(job, found, options, target))
+}
+
+function* sortInSteps(
+  job: JobContext,
+  source: LockedKey | null,
+  options: SortOptions,
+  target: LockedKey | null,
+): Steps {
+  const selection = source === null ? NO_ELEMENTS : yield* select(source, options)
+  if (selection === null) job.out.error("ERR One or more scores can't be converted into double")
+  else if (target === null) yield* give(job.out, selection, options.gets)
+  else yield* store(job, selection, options.gets, target)
 }
 
 function* give(out: ReplyWriter, selection: Selection, gets: readonly Pattern[]): Steps {
