@@ -1,5 +1,5 @@
 /**
- * The control requests (stream-protocol.ts) with which an entry node drives its client's transaction over several
+ * The control requests (stream-protocol.ts) with which a node drives its client's transaction over several
  * buckets, from feature level 10 on. A control's text is words that spaces separate.
  *
  * From HOLD or PEEK until VOTE or ABORT, the stream's ordinary requests are *calls*: they run in the transaction.
@@ -27,7 +27,7 @@ export const CONTROL_FORGET = 'f'
 
 /** The following get no reply. */
 export const CONTROL_ABORT = 'a'
-/** The entry node does not know the outcome, so the branch must ask the home. */
+/** The driver does not know the outcome, so the branch must ask the home. */
 export const CONTROL_ASK_HOME = 'x'
 /** An error for the requests that wait for the branch's buckets. */
 export const CONTROL_REFUSE = 'y'

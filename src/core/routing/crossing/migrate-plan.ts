@@ -1,4 +1,4 @@
-/** MIGRATE with keys of several buckets. The entry node talks to the target, while the buckets stay held. */
+/** MIGRATE with keys of several buckets. The driver talks to the target, while the buckets stay held. */
 import {Context} from '../../execution/context.ts'
 import {
   ERR_BAD_PORT,

@@ -1,5 +1,5 @@
 /**
- * Lets the transactions of one entry node take turns if they name the same bucket. They would otherwise meet on the
+ * Lets the transactions that one node drives take turns if they name the same bucket. They would otherwise meet on the
  * masters, and wound each other again and again. This only saves work: the masters' holds keep transactions apart.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
