@@ -12,6 +12,8 @@ import {ItemProbe} from './item-probe.ts'
 export const ERR_NOT_FOUND = 'ERR not found'
 /** Like any small write, a small layer may pass the memory limit. A transaction or script then goes on. */
 const ROOM_MIN_BYTES = 64 * 1024
+/** Without eviction, adds stop at this share above the memory limit. */
+const EXCESS_MAX = 0.1
 export const probe = new ItemProbe()
 
 export function isFilter(c: Context, node: number): boolean {
@@ -55,5 +57,17 @@ function roomFor({engine: {eviction}, session, types, node}: Context): number {
   if (eviction.policy !== 'noeviction') return eviction.maxBytes
   return (
     Math.max(-eviction.excessBytes, ROOM_MIN_BYTES) + (node === 0 ? 0 : totalOf(types.filters.head(node)!, 'bytes'))
+  )
+}
+
+/**
+ * True if no item may be added. Each may allocate several pages, so a short transaction could fill many filters that
+ * each fit alone. Eviction makes room only afterwards, so under an eviction policy one whole filter may pass the limit.
+ */
+export function isFarOverLimit({engine: {eviction}, session}: Context): boolean {
+  if (eviction.maxBytes === 0 || session.isOfOtherServer) return false
+  return (
+    eviction.excessBytes + eviction.uncountedBytes >
+    eviction.maxBytes * (eviction.policy === 'noeviction' ? EXCESS_MAX : 1)
   )
 }

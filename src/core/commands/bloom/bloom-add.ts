@@ -2,8 +2,8 @@
 import {mayGrow, newHead, withNextLayer, type BloomHead} from '../../../rdb/bloom-head.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {EVENT_MODULE} from '../../storage/changes/events.ts'
-import {ERR_NOT_FOUND, openFilter, probe, storeHead, headRefusal} from './bloom-access.ts'
-import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
+import {ERR_NOT_FOUND, isFarOverLimit, openFilter, probe, storeHead, headRefusal} from './bloom-access.ts'
+import {ERR_OUT_OF_MEMORY, ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import {runItems, type ItemResult} from './many-items.ts'
 
 /** An add counts as at least this many bits, because its items may also add many layers. */
@@ -74,6 +74,7 @@ export function add(c: Context): void {
 function addItem(c: Context, i: number, ofNewFilter: BloomHead): ItemResult {
   if (c.node === 0) return storeHead(c, ofNewFilter) ?? addItem(c, i, ofNewFilter)
   if (probe.has(c, i, true)) return false
+  if (isFarOverLimit(c)) return ERR_OUT_OF_MEMORY
   if (!probe.isFull) {
     c.effects.apply(probe.aimAtItem(c.changeOf(1, c.node, OP_PART_SET)))
     return true

@@ -135,3 +135,16 @@ test('many items give the same filter at once, in a transaction and in a script'
     expect(subject.run('DUMP', key)).toBe(subject.run('DUMP', '{t}single'))
   subject.expectSound()
 })
+
+test('one transaction cannot fill several filters that each fit alone', () => {
+  const subject = new TestEngine()
+  const {eviction, keyspace} = subject.engine
+  const names = items(10, '{t}')
+  eviction.maxBytes = 20e6
+  for (const name of names) expect(subject.run('BF.RESERVE', name, 0.01, 10_000_000)).toBe('OK')
+  subject.run('MULTI')
+  for (const name of names) subject.run('BF.MADD', name, ...items(1500))
+  const replies = subject.run('EXEC') as unknown[][]
+  expect([replies[0]![0], replies.at(-1)![0]]).toEqual([1, {error: expect.stringMatching(/^OOM/)}])
+  expect(keyspace.memory.usedBytes).toBeLessThan(1.2 * eviction.maxBytes)
+})
