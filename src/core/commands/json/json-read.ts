@@ -23,6 +23,7 @@ export function* get(call: JsonCall): Steps {
   for (let i = 2; i < args.length; i++) {
     const option = LAYOUT_OPTIONS[call.word(i)]
     if (option !== undefined) layout = {...layout, [option]: layoutText(args[++i])}
+    else if (call.word(i) === 'FORMAT') requireStringFormat(++i < args.length ? call.word(i) : '')
     else if (call.word(i) !== 'NOESCAPE') {
       const path = call.path(i)
       paths.set(args[i]!.toString(), path)
@@ -45,6 +46,10 @@ export function* get(call: JsonCall): Steps {
   }
   if (pathCount > 1) reply.addText('}')
   reply.send()
+}
+
+function requireStringFormat(format: string): void {
+  if (format !== 'STRING') throw new JsonError('ERR kv supports only FORMAT STRING, which is the default')
 }
 
 function layoutText(bytes: Buffer | undefined): Buffer {
