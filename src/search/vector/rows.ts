@@ -1,5 +1,6 @@
 /**
- * The vectors in one kernel's memory (layout.ts), which grows without copying.
+ * The vectors in one kernel's memory (layout.ts), which grows without copying. The first few MB of them are in an
+ * ordinary buffer with the same layout (kernel-memory.ts).
  *
  *   | scale, bias, error, length | codes | owner | the graph's words | the exact vector, if it came from JSON |
  *
@@ -7,18 +8,20 @@
  */
 import {latin1, writeLatin1} from '../../base/latin1.ts'
 import {ELEMENT_BYTES, type VectorOptions} from '../schema/schema.ts'
-import {newKernel, type Measure} from './kernel.ts'
-import {BATCH_ROWS, KERNEL_BYTES_MAX, QUERY_AT, RESULTS_AT, ROW_HEAD_BYTES, WASM_PAGE_BYTES} from './layout.ts'
+import {KernelMemory, gather, type MeasureName} from './kernel-memory.ts'
+import {BATCH_ROWS, KERNEL_BYTES_MAX, QUERY_AT, ROW_HEAD_BYTES} from './layout.ts'
 import type {Coded, Quantizer} from './quantizer.ts'
 
 export const NO_OWNER = -1
 /** Bounds the rounding of 32-bit floats, relative to the numbers that are added. */
 const ROUNDING = 4e-6
+/** Rows get a kernel of their own when they outgrow this. */
+const SMALL_BYTES_MAX = 4 * 1024 * 1024
 
 export class VectorRows {
   /** The input and output of `measure`. */
-  readonly ids: Int32Array
-  readonly similarities: Float32Array
+  readonly ids = new Int32Array(BATCH_ROWS)
+  readonly similarities = new Float32Array(BATCH_ROWS)
   readonly stride: number
   /** The number of rows that the memory can hold. */
   readonly capacity: number
@@ -30,9 +33,9 @@ export class VectorRows {
   /** The whole memory. These views are replaced when it grows. */
   words!: Int32Array
   #floats!: Float32Array
-  #bytes!: Buffer
-  readonly #kernel = newKernel()
-  readonly #measure: Measure
+  #bytes: Buffer = Buffer.alloc(0)
+  #own: KernelMemory | null = null
+  readonly #measure: MeasureName
   readonly #metric: VectorOptions['metric']
   readonly #isCoded: boolean
   readonly #codeBytes: number
@@ -47,27 +50,27 @@ export class VectorRows {
     graphWords: number,
     keepsExact: boolean,
   ) {
-    const {codeProducts, floatDistances, floatProducts, memory} = this.#kernel
     this.#metric = metric
     this.#isCoded = isCoded
-    this.#measure = isCoded ? codeProducts : metric === 'L2' ? floatDistances : floatProducts
+    this.#measure = isCoded ? 'codeProducts' : metric === 'L2' ? 'floatDistances' : 'floatProducts'
     this.#codeBytes = rowBytes
     this.#exactBytes = keepsExact ? dimensions * ELEMENT_BYTES[type] : 0
     this.#first = QUERY_AT + 2 * rowBytes
     this.stride = 16 * Math.ceil((ROW_HEAD_BYTES + rowBytes + 4 * (1 + graphWords) + this.#exactBytes) / 16)
     this.capacity = Math.floor((KERNEL_BYTES_MAX - this.#first) / this.stride)
     this.rowCost = 0.05 + rowBytes / 4000
-    this.ids = new Int32Array(memory.buffer, 0, BATCH_ROWS)
-    this.similarities = new Float32Array(memory.buffer, RESULTS_AT, BATCH_ROWS)
     this.#growTo(this.#first)
   }
 
-  #growTo(bytes: number): void {
-    const {memory} = this.#kernel
-    memory.grow(Math.max(0, Math.ceil((bytes - memory.buffer.byteLength) / WASM_PAGE_BYTES)))
-    this.words = new Int32Array(memory.buffer)
-    this.#floats = new Float32Array(memory.buffer)
-    this.#bytes = Buffer.from(memory.buffer)
+  #growTo(length: number): void {
+    const own = this.#own ?? (length > SMALL_BYTES_MAX ? new KernelMemory() : null)
+    own?.growTo(length)
+    const bytes = own?.bytes ?? Buffer.from(new ArrayBuffer(16 * Math.ceil(length / 16)))
+    if (this.#own === null) bytes.set(this.#bytes)
+    this.#own = own
+    this.#bytes = bytes
+    this.words = new Int32Array(bytes.buffer)
+    this.#floats = new Float32Array(bytes.buffer)
   }
 
   #addressOf(row: number): number {
@@ -126,8 +129,10 @@ export class VectorRows {
 
   aimAtRow(row: number): void {
     const at = this.#addressOf(row)
-    if (this.#isCoded) this.#kernel.widen(at + ROW_HEAD_BYTES, this.#codeBytes)
-    else this.#bytes.copyWithin(QUERY_AT, at + ROW_HEAD_BYTES, at + ROW_HEAD_BYTES + this.#codeBytes)
+    const [{buffer}, from, length] = [this.#bytes, at + ROW_HEAD_BYTES, this.#codeBytes]
+    if (!this.#isCoded) this.#bytes.copyWithin(QUERY_AT, from, from + length)
+    else if (this.#own !== null) this.#own.kernel.widen(from, length)
+    else new Int16Array(buffer, QUERY_AT, length).set(new Int8Array(buffer, from, length))
     this.#scale = this.#floats[at >> 2]!
     this.#bias = this.#floats[(at >> 2) + 1]!
   }
@@ -138,7 +143,12 @@ export class VectorRows {
     let padded = count
     while ((padded & 3) !== 0) ids[padded++] = ids[0]!
     this.measured += padded
-    if (padded > 0) this.#measure(padded, this.#first, this.stride, this.#codeBytes, this.#scale, this.#bias)
+    if (padded === 0) return
+    const [own, first, rowBytes] = [this.#own, this.#first, ROW_HEAD_BYTES + this.#codeBytes]
+    const memory = own ?? gather(this.#bytes, ids, padded, {first, stride: this.stride, rowBytes})
+    if (own !== null) for (let i = 0; i < padded; i++) own.ids[i] = ids[i]!
+    memory.kernel[this.#measure](padded, first, own ? this.stride : rowBytes, this.#codeBytes, this.#scale, this.#bias)
+    for (let i = 0; i < count; i++) this.similarities[i] = memory.similarities[i]!
   }
 
   /**

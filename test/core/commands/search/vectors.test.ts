@@ -10,6 +10,7 @@ import {SearchTask} from '../../../../src/search/tasks/search-task.ts'
 import {KERNEL_FILE, kernelFile} from '../../../docs/kernel-code.ts'
 import {REPO_ROOT} from '../../../support/paths.ts'
 import {Searcher, floats} from './support.ts'
+import {USUAL_DEFAULTS} from '../../../../src/search/match/query-request.ts'
 import type {Plain} from '../../support.ts'
 
 const field = (algorithm: string, dimensions: number, metric: string, type = 'FLOAT32'): string =>
@@ -100,6 +101,7 @@ test('HNSW keeps its recall with a filter, as a replica, and when every row is r
         upkeep.index.schema,
         [`*=>${clause}`, 'PARAMS', '2', 'q', query.toString('latin1')],
         meter,
+        USUAL_DEFAULTS,
       ).collect(view),
     )
     view.close()
@@ -139,4 +141,17 @@ test('HNSW finds the nearest among near-duplicates', () => {
 
 test('the committed kernel is what its source compiles to', () => {
   expect(readFileSync(REPO_ROOT + KERNEL_FILE, 'utf8')).toBe(kernelFile())
+})
+
+test.each(['FLAT', 'HNSW'])('a field of %s has no kernel of its own until it is large', (algorithm) => {
+  const random = new Prng(1)
+  const s = new Searcher(`SCHEMA ${field(algorithm, 16_384, 'L2')}`)
+  const vectors = Array.from({length: 300}, () => floats(Array.from({length: 16_384}, () => random.below(100))))
+  const [upkeep] = s.engine.search.indexes.all
+  expect(s.keys('*')).toEqual([])
+  for (const count of [20, 300]) {
+    for (let i = 0; i < count; i++) s.line(`HSET k${i} v`, vectors[i]!)
+    for (const i of [0, count - 1]) expect(s.keys('*=>[KNN 1 @v $q]', 'PARAMS', 2, 'q', vectors[i]!)).toEqual([`k${i}`])
+    expect(upkeep!.index.vectors[0]!.shards[0]!.rows.words.buffer instanceof SharedArrayBuffer).toBe(count === 300)
+  }
 })
