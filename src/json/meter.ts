@@ -33,6 +33,15 @@ export class Meter {
   }
 }
 
+/** Runs steps without yielding, and leaves their cost to the next yield. Null if they cost more than `costMax`. */
+export function finishWithin<Result>(work: Work<Result>, meter: Meter, costMax: number): Result | null {
+  const until = meter.total + costMax
+  let [taken, step] = [0, work.next()]
+  for (; step.done !== true && meter.total < until; step = work.next()) taken += step.value
+  meter.yieldSooner(taken)
+  return step.done === true ? step.value : null
+}
+
 /** Runs all steps at once, for callers that serve no other client meanwhile. */
 export function finish<Result>(work: Work<Result>): Result {
   for (;;) {

@@ -105,7 +105,7 @@ export function noteDifferences(values: FileValues, options: NodeOptions): void 
   if (module)
     values.note(
       module,
-      "kv loads no modules. It has JSON and Bloom filters built in, and lacks other modules' commands.",
+      "kv loads no modules. It has JSON, search and Bloom filters built in, and lacks other modules' commands.",
     )
   if (!values.last('bind', 'host') && !isExposed(options) && !closesTcp(values))
     values.notes.push(`The file has no bind, so kv listens only on ${options.host}. For all addresses, write: bind *`)

@@ -63,6 +63,14 @@ export class JsonText {
     return new JsonText(PieceIndex.of(pieces), (label) => ({bytes: pieces[label / LABEL_GAP]!, valueOff: 0}), meter)
   }
 
+  /** A text with its own bytes, which stays valid when this one's pieces move or change. */
+  detached(): JsonText {
+    return JsonText.ofPieces(
+      this.index.labels.map((_, piece) => Buffer.from(this.piece(piece))),
+      this.meter,
+    )
+  }
+
   /** Call it whenever the pieces may have moved in memory. */
   forgetPiece(): void {
     this.#piece = -1

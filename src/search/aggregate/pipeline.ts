@@ -14,6 +14,7 @@ import {isTruthy} from '../value.ts'
 import {compileExpression, type Expression} from './expression.ts'
 import {parseDirection, parseReducer} from './reducers.ts'
 import {HIDDEN_SLOTS, type GroupStage, type PageStage, type Phase} from './stages.ts'
+import {firstMatch} from '../document/content.ts'
 import type {Meter} from '../../json/meter.ts'
 
 export interface Property {
@@ -24,6 +25,10 @@ export interface Property {
 
 /** The name of the property that holds the pairs of `LOAD *`. */
 export const ALL_FIELDS = '*'
+/** This and a property's name is a hidden property, with the first of its matches. No client's text has this letter. */
+export const FIRST_OF = '\u0100'
+/** These reducers give a property as it is shown. */
+const COLLECTORS = ['TOLIST', 'FIRST_VALUE', 'RANDOM_SAMPLE']
 const SORTED_ROWS_DEFAULT = 10
 const STAGES_MAX = 256
 
@@ -37,6 +42,8 @@ export class Pipeline {
   /** As in Redis, all SORTBY and LIMIT between two GROUPBY are one stage. */
   #page: PageStage | null = null
   #stageCount = 0
+  /** From dialect 3 on, a property of a JSON document is shown as the array of its matches, in JSON. */
+  #arrays = new Set<string>()
 
   constructor(request: QueryRequest, meter: Meter) {
     this.#request = request
@@ -77,6 +84,9 @@ export class Pipeline {
     for (const {source, alias} of fields ?? []) {
       const name = source.replace(/^@/, '')
       const field = schema.byName.get(name)
+      const isNew = !this.properties.some((one) => one.name === (alias ?? name))
+      if (isNew && wantsAll && schema.keyType === 'JSON' && name !== '__key' && !this.#request.distances.has(name))
+        this.#arrays.add(alias ?? name)
       const isNumber = field?.type === 'NUMERIC' && !(wantsAll && field.path)
       this.define(
         alias ?? name,
@@ -100,17 +110,31 @@ export class Pipeline {
     throw new SearchError(`Property \`${excerpt(name)}\` not loaded nor in ${isOfExpression ? 'pipeline' : 'schema'}`)
   }
 
+  /** Like `#slotOf`, for a stage that computes with the property. Of an array of matches it gets the first. */
+  #valueSlotOf(property: string, isOfExpression = false): number {
+    const name = isOfExpression ? property : property.replace(/^@/, '')
+    const from = this.#slotOf(property, isOfExpression)
+    if (!this.#arrays.has(name)) return from
+    const slot = this.define(FIRST_OF + name, null)
+    this.phases.at(-1)!.steps.push((row) => {
+      row[slot] = firstMatch(row[from]!, this.#meter)
+      return true
+    })
+    return slot
+  }
+
   #compile(text: string): Expression {
     return compileExpression(text, {
       params: this.#request.params,
       meter: this.#meter,
-      slotOf: (name) => this.#slotOf(name, true),
+      slotOf: (name) => this.#valueSlotOf(name, true),
     })
   }
 
   #apply(text: string, name: string): void {
     const expression = this.#compile(text)
     const slot = this.define(name, null)
+    this.#arrays.delete(name)
     this.phases.at(-1)!.steps.push((row) => {
       row[slot] = expression(row)
       return true
@@ -124,7 +148,7 @@ export class Pipeline {
 
   #sort(args: Arguments, max: number): void {
     const order = []
-    while (!args.isDone) order.push({slot: this.#slotOf(args.text()), direction: parseDirection(args)})
+    while (!args.isDone) order.push({slot: this.#valueSlotOf(args.text()), direction: parseDirection(args)})
     // A stage since the LIMIT may have computed the property, so the page moves here.
     const limit = this.#page?.order.length === 0 ? this.#page : null
     if (limit) this.phases.find(({end}) => end === limit)!.end = null
@@ -148,9 +172,20 @@ export class Pipeline {
       calls.push({name, words, alias})
     }
     return () => {
-      const slotOf = (property: string): number => this.#slotOf(property)
-      const reducers = calls.map(({name, words}) => parseReducer(name, new Arguments(words, name), slotOf))
-      this.#endPhase({kind: 'group', slots: keys.map(slotOf), reducers})
+      const reducers = calls.map(({name, words}) => {
+        let isShown = COLLECTORS.includes(name)
+        return parseReducer(name, new Arguments(words, name), (property) => {
+          const slot = isShown ? this.#slotOf(property) : this.#valueSlotOf(property)
+          isShown = false
+          return slot
+        })
+      })
+      this.#endPhase({kind: 'group', slots: keys.map((key) => this.#slotOf(key)), reducers})
+      const firsts = calls.filter(({name, words}) => name === 'FIRST_VALUE' && this.#arrays.has(bare(words[0]!)))
+      this.#arrays = new Set([
+        ...keys.map(bare).filter((key) => this.#arrays.has(key)),
+        ...firsts.map(({alias}) => alias),
+      ])
       this.#page = null
       this.properties = []
       for (const [i, name] of [...keys.map(bare), ...calls.map(({alias}) => alias)].entries())

@@ -15,6 +15,7 @@ const VALUE_GAP = 100
 const WORD_COST = 0.7
 const NO_POSITIONS: number[] = []
 const VECTORS_MAX = 1_000
+const TOO_MANY_VECTORS = `A field may have at most ${VECTORS_MAX} vectors`
 
 export function termOf(field: number, word: string): string {
   return String.fromCharCode(field >> 8, field & 0xff) + word
@@ -69,7 +70,7 @@ export class Analysis {
           continue
         }
         const problem = type === 'VECTOR' ? this.#addVector(field, value) : this.#addNumbers(field, value)
-        if (problem !== null) return new Failure(field, problem)
+        if (problem !== null) return new Failure(field, problem, problem === TOO_MANY_VECTORS)
       }
     }
     return null
@@ -125,8 +126,7 @@ export class Analysis {
     const bytes = path === null ? text : packVector(vector!, text)
     this.#meter.spend(vector!.dimensions * (path === null ? 0.04 : 0.15))
     if (bytes === null) return `Invalid vector: expected an array of ${vector!.dimensions} ${vector!.type} numbers`
-    if ((this.vectors[number] ??= []).push(bytes) > VECTORS_MAX)
-      return `A field may have at most ${VECTORS_MAX} vectors`
+    if ((this.vectors[number] ??= []).push(bytes) > VECTORS_MAX) return TOO_MANY_VECTORS
     const problem = vectorProblem(vector!, bytes)
     return problem && `Could not add vector: ${problem}`
   }

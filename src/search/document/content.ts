@@ -1,6 +1,6 @@
 /** How search reads the value of a key. A content is valid until the next yield, because keys move and change. */
 import {SEARCH_RESULT_BYTES_MAX} from '../../constants.ts'
-import {finish} from '../../json/meter.ts'
+import {finish, finishWithin, type Meter} from '../../json/meter.ts'
 import {PathFinder} from '../../json/path/select.ts'
 import {JsonText, type JsonNode} from '../../json/text/json-text.ts'
 import {isTrue, stringAt} from '../../json/text/values.ts'
@@ -23,13 +23,10 @@ export type Content = HashContent | JsonText
 const PATH_COST_MAX = 20_000
 
 /** Throws a JsonError. */
-export function nodesAt(text: JsonText, {segments}: Path): JsonNode[] {
-  const until = text.meter.total + PATH_COST_MAX
-  for (const work = new PathFinder().select(text, segments); text.meter.total < until;) {
-    const step = work.next()
-    if (step.done === true) return step.value
-  }
-  throw new JsonError('The JSON path takes too long in this document')
+function nodesAt(text: JsonText, {segments}: Path): JsonNode[] {
+  const nodes = finishWithin(new PathFinder().select(text, segments), text.meter, PATH_COST_MAX)
+  if (nodes === null) throw new JsonError('The JSON path takes too long in this document')
+  return nodes
 }
 
 export function stringOfNode(text: JsonText, node: JsonNode): string {
@@ -44,16 +41,26 @@ export function stringOfNode(text: JsonText, node: JsonNode): string {
 export function loadValue(content: Content, {identifier, path}: Locator, wantsAll = false): Value {
   if (!(content instanceof JsonText)) return content.field(identifier)
   const nodes = path === null ? [] : nodesAt(content, path)
-  const textOf = ({start, end}: JsonNode): string => content.latin1(start, end)
   const [first] = nodes
   if (first === undefined) return null
-  if (wantsAll) {
-    checkResultBytes(nodes.reduce((sum, {start, end}) => sum + content.distance(start, end), 0))
-    return `[${nodes.map(textOf).join()}]`
-  }
-  if (first.kind === 'string') return stringOfNode(content, first)
-  if (first.kind === 'boolean') return Number(isTrue(content, first))
-  return first.kind === 'null' ? null : first.kind === 'number' ? Number(textOf(first)) : textOf(first)
+  if (!wantsAll) return valueOfNode(content, first)
+  checkResultBytes(nodes.reduce((sum, {start, end}) => sum + content.distance(start, end), 0))
+  return `[${nodes.map(({start, end}) => content.latin1(start, end)).join()}]`
+}
+
+/** What `loadValue` gives without `wantsAll`, from what it has given with it. */
+export function firstMatch(matches: Value, meter: Meter): Value {
+  if (typeof matches !== 'string') return matches
+  const text = finish(JsonText.of(Buffer.from(matches, 'latin1'), meter))
+  const [first] = text.children(text.root)
+  return valueOfNode(text, first!)
+}
+
+function valueOfNode(text: JsonText, node: JsonNode): Value {
+  const {kind, start, end} = node
+  if (kind === 'string') return stringOfNode(text, node)
+  if (kind === 'boolean') return Number(isTrue(text, node))
+  return kind === 'null' ? null : kind === 'number' ? Number(text.latin1(start, end)) : text.latin1(start, end)
 }
 
 /** The whole document as names and values. A JSON document is the one field `$`. */

@@ -1,12 +1,13 @@
 /** Copies the indexed values out of a document, so that they can be analysed in steps while the key changes. */
-import {hash} from 'node:crypto'
+import {createHash, hash} from 'node:crypto'
 import {SEARCH_DOCUMENT_BYTES_MAX} from '../../constants.ts'
-import {SCANNED_BYTES, type Meter} from '../../json/meter.ts'
+import {COPIED_BYTES, SCANNED_BYTES, finishWithin, type Meter, type Work} from '../../json/meter.ts'
+import {PathFinder} from '../../json/path/select.ts'
 import {JsonText, type Kind} from '../../json/text/json-text.ts'
 import {JsonError} from '../../json/tokens.ts'
 import {SearchError} from '../arguments.ts'
 import {identityOf, type Value} from '../value.ts'
-import {nodesAt, stringOfNode, type Content, type HashContent} from './content.ts'
+import {stringOfNode, type Content, type HashContent} from './content.ts'
 import type {Field, FieldType, Schema} from '../schema/schema.ts'
 
 /** For each field its values as text, or null if the document lacks it. A vector of a JSON document is JSON text. */
@@ -16,9 +17,12 @@ export type FieldValues = readonly (readonly string[] | null)[]
 export class Failure {
   readonly field: number
   readonly message: string
+  /** True if the document is valid, so that a result without it would be wrong. */
+  readonly isOfKv: boolean
 
-  constructor({number}: Field, message: string) {
+  constructor({number}: Field, message: string, isOfKv = false) {
     this.field = number
+    this.isOfKv = isOfKv
     // A slice of a string would keep the whole value alive.
     this.message = Buffer.from(message, 'latin1').toString('latin1')
   }
@@ -32,52 +36,88 @@ const KINDS_OF: Record<FieldType, readonly Kind[]> = {
   VECTOR: ['array'],
 }
 /** Each value counts as at least this many bytes, which limits the number of values. */
-const VALUE_BYTES_MIN = 128
+const VALUE_BYTES_MIN = 8
 const TOO_LARGE = `The indexed values of a document may have at most ${SEARCH_DOCUMENT_BYTES_MAX / 2 ** 20} MB`
+/** A JSON document that takes longer than this is copied, so that the work can yield. */
+const IN_PLACE_COST_MAX = 5000
+const VALUE_COST = 0.2
 const DIGEST_DIGITS = 13
+const DIGESTED_VALUES = 1000
 
-export function extractValues({fields}: Schema, content: Content): FieldValues | Failure {
+export function* extractValues(schema: Schema, content: Content): Work<FieldValues | Failure> {
+  if (!(content instanceof JsonText)) return hashValues(schema, content)
+  const {meter} = content
+  const values = finishWithin(jsonValues(schema, content), meter, IN_PLACE_COST_MAX)
+  if (values !== null) return values
+  meter.spend(content.distance(0, content.root.end) / COPIED_BYTES)
+  return yield* jsonValues(schema, content.detached())
+}
+
+function failureOf(field: Field, error: unknown): Failure {
+  if (!(error instanceof JsonError || error instanceof SearchError)) throw error
+  return new Failure(field, error.message, true)
+}
+
+function hashValues({fields}: Schema, content: HashContent): FieldValues | Failure {
   const all: (string[] | null)[] = []
   let room = SEARCH_DOCUMENT_BYTES_MAX
-  const fits = (bytes: number): boolean => (room -= Math.max(bytes, VALUE_BYTES_MIN)) >= 0
   for (const field of fields) {
     try {
-      const values = content instanceof JsonText ? jsonValues(field, content, fits) : hashValues(field, content, fits)
-      if (values instanceof Failure) return values
-      all.push(values)
+      const value = content.field(field.identifier)
+      if ((room -= value?.length ?? 0) < 0) return new Failure(field, TOO_LARGE, true)
+      all.push(value === null ? null : [value])
     } catch (error) {
-      if (!(error instanceof JsonError || error instanceof SearchError)) throw error
-      return new Failure(field, error.message)
+      return failureOf(field, error)
     }
   }
   return all
 }
 
-type Fits = (bytes: number) => boolean
-
-function hashValues(field: Field, content: HashContent, fits: Fits): string[] | null | Failure {
-  const value = content.field(field.identifier)
-  return value === null ? null : fits(value.length) ? [value] : new Failure(field, TOO_LARGE)
-}
-
-function jsonValues(field: Field, text: JsonText, fits: Fits): string[] | null | Failure {
-  const matches = nodesAt(text, field.path!)
-  const values: string[] = []
-  for (const match of matches) {
-    for (const node of match.kind === 'array' && field.vector === null ? text.children(match) : [match]) {
-      if (!fits(text.distance(node.start, node.end))) return new Failure(field, TOO_LARGE)
-      if (node.kind === 'null') continue
-      if (!KINDS_OF[field.type].includes(node.kind))
-        return new Failure(field, `Invalid JSON type: a ${field.type} field takes no ${node.kind}`)
-      values.push(node.kind === 'string' ? stringOfNode(text, node) : text.latin1(node.start, node.end))
+function* jsonValues({fields}: Schema, text: JsonText): Work<FieldValues | Failure> {
+  const {meter} = text
+  const all: (string[] | null)[] = []
+  const finder = new PathFinder()
+  let room = SEARCH_DOCUMENT_BYTES_MAX
+  for (const field of fields) {
+    const values: string[] = []
+    try {
+      finder.allow(text.distance(0, text.root.end))
+      const matches = yield* finder.select(text, field.path!.segments)
+      for (const match of matches) {
+        for (const node of match.kind === 'array' && field.vector === null ? text.children(match) : [match]) {
+          const bytes = text.distance(node.start, node.end)
+          if ((room -= Math.max(bytes, VALUE_BYTES_MIN)) < 0) return new Failure(field, TOO_LARGE, true)
+          if (meter.spend(VALUE_COST + bytes / COPIED_BYTES)) yield meter.take()
+          if (node.kind === 'null') continue
+          if (!KINDS_OF[field.type].includes(node.kind))
+            return new Failure(field, `Invalid JSON type: a ${field.type} field takes no ${node.kind}`)
+          values.push(node.kind === 'string' ? stringOfNode(text, node) : text.latin1(node.start, node.end))
+        }
+      }
+      all.push(matches.length === 0 ? null : values)
+    } catch (error) {
+      return failureOf(field, error)
     }
   }
-  return matches.length === 0 ? null : values
+  return all
 }
 
 /** 52 bits that change when any indexed value does. */
-export function digestOfValues(values: FieldValues, meter: Meter): number {
-  const text = identityOf(values as Value)
+export function* digestOfValues(values: FieldValues, meter: Meter): Work<number> {
+  const short: Value[] = []
+  for (const own of values)
+    short.push(own === null || own.length <= DIGESTED_VALUES ? (own as Value) : yield* digestOfList(own, meter))
+  const text = identityOf(short)
   meter.spend(2 + text.length / SCANNED_BYTES)
   return Number.parseInt(hash('sha1', Buffer.from(text, 'latin1')).slice(0, DIGEST_DIGITS), 16)
+}
+
+function* digestOfList(values: readonly string[], meter: Meter): Work<string> {
+  const digest = createHash('sha1')
+  for (let at = 0; at < values.length; at += DIGESTED_VALUES) {
+    const text = identityOf(values.slice(at, at + DIGESTED_VALUES))
+    digest.update(text, 'latin1')
+    if (meter.spend(DIGESTED_VALUES * VALUE_COST + text.length / SCANNED_BYTES)) yield meter.take()
+  }
+  return digest.digest('hex')
 }

@@ -1,5 +1,6 @@
 /** An index as it was when a query began. The query runs in steps, and sees none of the writes made meanwhile. */
 import {rowsOf, type Bitmap} from './bitmap.ts'
+import {SearchError, excerpt} from '../arguments.ts'
 import type {Meter} from '../../json/meter.ts'
 import type {Content} from '../document/content.ts'
 import type {Value} from '../value.ts'
@@ -52,8 +53,6 @@ export class IndexView {
   readonly source: DocumentSource
   readonly meter: Meter
   readonly segments: SegmentView[] = []
-  readonly documentCount: number
-  readonly wordCount: number
   /** By field: see `VectorStore.formerOwners`. */
   readonly formerOwners: readonly (Map<number, number> | null)[]
 
@@ -62,8 +61,6 @@ export class IndexView {
     this.index = index
     this.source = source
     this.meter = meter
-    this.documentCount = index.documentCount
-    this.wordCount = index.wordCount
     index.viewCount++
     for (const segment of index.segments) {
       if (segment === null) continue
@@ -81,6 +78,16 @@ export class IndexView {
     if (segment.expiryOf(row) > source.now) return true
     source.expired(segment.keys.get(row))
     return false
+  }
+
+  /** Throws a SearchError if the index lacks a valid document of the view, because any result could then be wrong. */
+  requireWhole(): void {
+    for (const {segment} of this.segments) {
+      const row = segment.missedRows.values().find((one) => this.isVisible(segment, one))
+      if (row === undefined) continue
+      const [key, {message}] = [excerpt(segment.keys.get(row)), segment.failures.get(row)!]
+      throw new SearchError(`The index lacks the key ${key}: ${message}. Change or delete that key to search again`)
+    }
   }
 
   visibleRows(segment: IndexSegment, bitmap: Bitmap): number[] {

@@ -33,9 +33,8 @@ export class SearchIndex {
   /** By field. */
   readonly vectors: readonly (VectorStore | null)[]
   bytes = 0
-  /** The live documents of all copies on this node, and the sum of their lengths. */
+  /** The live documents of all copies on this node. */
   documentCount = 0
-  wordCount = 0
   /** The queries that are running. */
   viewCount = 0
   readonly #options: IndexOptions
@@ -43,6 +42,8 @@ export class SearchIndex {
   /** The segments to compact, and the next row of each. */
   readonly #sparse = new Map<IndexSegment, number>()
   #tail: IndexSegment | null = null
+  /** By bucket: its live documents, and the sum of their lengths. */
+  readonly #totals = new Map<number, {readonly bucket: number; documents: number; words: number}>()
 
   constructor(schema: Schema, options: IndexOptions) {
     this.schema = schema
@@ -67,7 +68,7 @@ export class SearchIndex {
 
   /** Adds or replaces a document. Only one `put` may be under way, but `remove` may be called between its steps. */
   *put(head: DocumentHead, values: FieldValues | Failure, meter: Meter): Work {
-    const digest = values instanceof Failure ? Number.NaN : digestOfValues(values, meter)
+    const digest = values instanceof Failure ? Number.NaN : yield* digestOfValues(values, meter)
     const old = this.#numbers.get(head.key)
     const home = old === NOT_FOUND ? null : this.#segmentOf(old)
     meter.spend(DOCUMENT_COST)
@@ -87,7 +88,7 @@ export class SearchIndex {
     for (const [field, store] of this.vectors.entries())
       if (store) bytes += store.bytesPerVector * (analysis.numbers[field]?.length ?? 0)
     this.remove(head.key)
-    segment.append(head, digest, analysis, outcome, bytes)
+    segment.append(head, outcome?.isOfKv ? Number.NaN : digest, analysis, outcome, bytes)
     this.#numbers.add(head.key, number)
     this.#count(segment, number & ROW_MASK, 1)
   }
@@ -103,7 +104,11 @@ export class SearchIndex {
         for (const vector of list) ids.push(this.vectors[field]!.add(vector, number, former[ids.length]))
       } catch (error) {
         if (!(error instanceof RangeError)) throw error
-        return new Failure(this.schema.fields[field]!, `The system has no memory for the vector: ${error.message}`)
+        return new Failure(
+          this.schema.fields[field]!,
+          `The system has no memory for the vector: ${error.message}`,
+          true,
+        )
       }
     }
     return null
@@ -158,6 +163,16 @@ export class SearchIndex {
     return null
   }
 
+  /** The live documents of the buckets that are 1 in the mask, and the sum of their lengths. */
+  totalsOf(mask: Uint8Array): [documents: number, words: number] {
+    let [allDocuments, allWords] = [0, 0]
+    for (const {bucket, documents, words} of this.#totals.values()) {
+      allDocuments += mask[bucket]! * documents
+      allWords += mask[bucket]! * words
+    }
+    return [allDocuments, allWords]
+  }
+
   get vectorCount(): number {
     return this.vectors.reduce((sum, store) => sum + (store?.count ?? 0), 0)
   }
@@ -182,7 +197,10 @@ export class SearchIndex {
     this.#options.charge(bytes)
     if (segment.failures.has(row)) return
     this.documentCount += sign
-    this.wordCount += sign * segment.lengthOf(row)
+    const bucket = segment.buckets.values[row]!
+    const totals = this.#totals.getOrInsertComputed(bucket, () => ({bucket, documents: 0, words: 0}))
+    totals.words += sign * segment.lengthOf(row)
+    if ((totals.documents += sign) === 0) this.#totals.delete(bucket)
   }
 
   #review(segment: IndexSegment): void {

@@ -41,6 +41,8 @@ export class IndexSegment {
   readonly lists: readonly (ListColumn | null)[]
   /** The rows that are neither live nor dead, because their values are invalid. */
   readonly failures = new Map<number, Failure>()
+  /** Those of them that kv has failed to index although they are valid. */
+  readonly missedRows = new Set<number>()
   /** `changesAt` of the rows that have one. No entry is earlier than `firstChangeAt`. */
   readonly changeTimes = new Map<number, number>()
   firstChangeAt = Infinity
@@ -93,6 +95,7 @@ export class IndexSegment {
     if (failure === null) addRow(this.#ownLive(row), row)
     else {
       this.failures.set(row, failure)
+      if (failure.isOfKv) this.missedRows.add(row)
       bytes += FAILURE_BYTES + failure.message.length
     }
     this.sizes.push(bytes)
@@ -111,6 +114,7 @@ export class IndexSegment {
 
   kill(row: number): void {
     if (!this.failures.delete(row)) this.#ownLive(row)[row >> 5]! &= ~(1 << row)
+    this.missedRows.delete(row)
     this.changeTimes.delete(row)
     this.heldBytes -= this.sizes.values[row]!
     this.sizes.values[row] = 0

@@ -9,7 +9,11 @@ import {Probe} from './probe.ts'
 import {Scoring} from './scoring.ts'
 import type {Knn, NearQuery, ParsedQuery, VectorClause} from '../query/query.ts'
 import type {Field, Locator} from '../schema/schema.ts'
-import type {Formula} from './scorers.ts'
+import type {IndexSegment} from '../index/segment.ts'
+import type {Ranking} from './ranking.ts'
+
+/** A visit that may take long returns its steps. */
+type Visit = (hit: Hit) => Work | void
 
 const HIT_COST = 0.08
 const LOAD_COST = 1.5
@@ -19,59 +23,69 @@ export class Finder {
   scoreFloor = 0
   readonly #view: IndexView
   readonly #query: ParsedQuery
-  readonly #scoring: Scoring | null
+  readonly #ranking: Ranking | null
+  readonly #matchers = new Map<IndexSegment, Matcher>()
   readonly #probes = new Map<VectorClause, Probe>()
 
-  /** Without a formula every score is 0. */
-  constructor(view: IndexView, query: ParsedQuery, formula: Formula | null) {
+  /** Without a ranking every score is 0. */
+  constructor(view: IndexView, query: ParsedQuery, ranking: Ranking | null) {
     this.#view = view
     this.#query = query
-    this.#scoring = formula && new Scoring(view, formula)
+    this.#ranking = ranking
   }
 
-  /** Visits the hits, and returns their number. */
-  *each(visit: ((hit: Hit) => void) | null): Work<number> {
+  /** Visits the hits, and returns their number. Throws a SearchError. */
+  *each(visit: Visit | null): Work<number> {
     const view = this.#view
     const {meter} = view
     const {filter, knn} = this.#query
     const nearest = knn && new Nearest(view, knn)
     let total = 0
+    view.requireWhole()
     for (const {segment, live} of view.segments) {
-      const matcher = new Matcher(segment, meter, this.#probeOf)
+      const matcher = this.#matcherOf(segment)
       const bitmap = yield* matcher.match(filter, live)
       if (bitmap !== null) nearest?.allow(segment, bitmap)
       const rows = bitmap === null || nearest ? [] : view.visibleRows(segment, bitmap)
       total += rows.length
       if (rows.length === 0 || visit === null) continue
-      const scores = this.#scoring && (yield* this.#scoring.scores(filter, matcher, rows, this.scoreFloor))
+      const scores = this.#ranking && (yield* this.#scores(matcher, rows, this.scoreFloor))
       for (let place = 0; place < rows.length; place++) {
         const hit = new Hit(segment, rows[place]!)
         if (scores) hit.score = scores[place]!
-        visit(hit)
+        const work = visit(hit)
+        if (work) yield* work
         if (meter.spend(HIT_COST)) yield meter.take()
       }
     }
     return nearest ? yield* this.#eachNearest(yield* nearest.find(), visit) : total
   }
 
-  *#eachNearest(hits: readonly Hit[], visit: ((hit: Hit) => void) | null): Work<number> {
+  *#eachNearest(hits: readonly Hit[], visit: Visit | null): Work<number> {
     const {meter} = this.#view
-    for (const [segment, some] of this.#scoring ? Map.groupBy(hits, (hit) => hit.segment) : []) {
+    for (const [segment, some] of this.#ranking ? Map.groupBy(hits, (hit) => hit.segment) : []) {
       const rows = some.sort((a, b) => a.row - b.row).map(({row}) => row)
-      const scores = yield* this.#scoring!.scores(
-        this.#query.filter,
-        new Matcher(segment, meter, this.#probeOf),
-        rows,
-        0,
-      )
+      const scores = yield* this.#scores(this.#matcherOf(segment), rows, 0)
       some.forEach((hit, place) => (hit.score = scores[place]!))
     }
     for (const hit of hits) {
-      visit?.(hit)
+      const work = visit?.(hit)
+      if (work) yield* work
       if (meter.spend(HIT_COST)) yield meter.take()
     }
     return hits.length
   }
+
+  /** A ranking without statistics gets those of this view, which then has the whole index. */
+  *#scores(matcher: Matcher, rows: readonly number[], floor: number): Work<Float64Array> {
+    const ranking = this.#ranking!
+    if (!ranking.isKnown) ranking.take([yield* ranking.count(this.#view, this.#matcherOf)])
+    return yield* new Scoring(this.#view, ranking).scores(this.#query.filter, matcher, rows, floor)
+  }
+
+  /** A matcher keeps the words that it has found for a pattern. */
+  readonly #matcherOf = (segment: IndexSegment): Matcher =>
+    this.#matchers.getOrInsertComputed(segment, () => new Matcher(segment, this.#view.meter, this.#probeOf))
 
   readonly #probeOf = (clause: VectorClause): Probe => {
     if (!this.#probes.has(clause)) this.#probes.set(clause, new Probe(this.#view, clause))

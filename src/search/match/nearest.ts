@@ -64,7 +64,7 @@ export class Nearest implements Ranking {
   *#walkGraphs(): Work<boolean> {
     const {store} = this.#probe
     const {k, ef, field} = this.#knn
-    const width = Math.round((Math.max(k, Math.min(ef, BEAM_MAX)) * this.#view.documentCount) / this.#passedCount)
+    const width = Math.round((Math.max(k, Math.min(ef, BEAM_MAX)) * this.#view.index.documentCount) / this.#passedCount)
     const cost = ALWAYS_SCANNED + width * ROWS_PER_WIDTH + store.waitingCount
     if (store.options.algorithm === 'FLAT' || ef === Infinity || !(width <= BEAM_MAX && cost < this.#passedCount))
       return false

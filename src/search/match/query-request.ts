@@ -4,7 +4,7 @@ import {SearchError, excerpt, type Arguments} from '../arguments.ts'
 import {parseQuery, parseSlop, type QueryOptions} from '../query/parse-query.ts'
 import {ANYWHERE, type Knn, type NearQuery, type ParsedQuery, type Query} from '../query/query.ts'
 import {jsonPathOf, requireEnglish} from '../schema/parse-schema.ts'
-import {SCORERS, type Formula} from './scorers.ts'
+import {SCORERS, SCORER_NAMES, type Formula, type ScorerName} from './scorers.ts'
 import type {Hit} from '../index/index-view.ts'
 import type {Schema} from '../schema/schema.ts'
 import type {Value} from '../value.ts'
@@ -19,6 +19,16 @@ export interface NamedField {
   readonly alias: string | null
 }
 
+/** The options of a query that names none. */
+export interface QueryDefaults {
+  dialect: number
+  scorer: ScorerName
+}
+
+/** As in Redis Stack 7.4. */
+export const USUAL_DEFAULTS: Readonly<QueryDefaults> = {dialect: 1, scorer: 'TFIDF'}
+export const DIALECT_MAX = 4
+
 export const LACKING_QUERY_OPTIONS = [
   'HIGHLIGHT',
   'SUMMARIZE',
@@ -32,13 +42,13 @@ export const LACKING_QUERY_OPTIONS = [
 export class QueryRequest implements QueryOptions {
   readonly schema: Schema
   readonly params = new Map<string, string>()
-  dialect = 1
+  dialect: number
   slop = Infinity
   isInOrder = false
   isVerbatim = false
   keepsStopWords = false
   inFields: string[] | null = null
-  formula: Formula = SCORERS.TFIDF
+  formula: Formula
   /** Null: the node's setting. */
   timeoutMs: number | null = null
   /** Conditions from options, beside the query's text. */
@@ -47,7 +57,9 @@ export class QueryRequest implements QueryOptions {
   readonly distances = new Map<string, Knn | NearQuery>()
   readonly #text: string
 
-  constructor(schema: Schema, text: string) {
+  constructor(schema: Schema, text: string, {dialect, scorer}: QueryDefaults) {
+    this.dialect = dialect
+    this.formula = SCORERS[scorer]
     this.schema = schema
     this.#text = text
   }
@@ -59,7 +71,7 @@ export class QueryRequest implements QueryOptions {
 
   /** False if the next argument is none of the shared options. */
   takeOption(args: Arguments): boolean {
-    if (args.take('DIALECT')) this.dialect = args.integer(1, 4)
+    if (args.take('DIALECT')) this.dialect = args.integer(1, DIALECT_MAX)
     else if (args.take('PARAMS')) this.#takeParams(args.group())
     else if (args.take('VERBATIM')) this.isVerbatim = true
     else if (args.take('NOSTOPWORDS')) this.keepsStopWords = true
@@ -67,7 +79,7 @@ export class QueryRequest implements QueryOptions {
     else if (args.take('SLOP')) this.slop = parseSlop(args)
     else if (args.take('TIMEOUT')) this.timeoutMs = args.integer()
     else if (args.take('LANGUAGE')) requireEnglish(args)
-    else if (args.take('SCORER')) this.formula = SCORERS[args.oneOf(Object.keys(SCORERS) as (keyof typeof SCORERS)[])]
+    else if (args.take('SCORER')) this.formula = SCORERS[args.oneOf(SCORER_NAMES)]
     else if (args.take('INFIELDS')) this.inFields = args.list()
     else if (args.take('INKEYS')) this.filters.push({kind: 'keys', keys: new Set(args.list())})
     else return args.take('WITHCOUNT') || args.take('WITHOUTCOUNT')

@@ -1,6 +1,6 @@
 /** The formulas of SCORER, with the constants of Redis Stack 7.4. */
 
-/** A document, and the statistics of this node's index. */
+/** A document, and the statistics of its index. */
 export interface Scored {
   length: number
   topFrequency: number
@@ -37,3 +37,6 @@ export const SCORERS = {
   DISMAX: {rarity: () => 1, ofTerm: (frequency) => frequency, takesBest: true},
   DOCSCORE: {rarity: () => 1, ofTerm: null},
 } satisfies Record<string, Formula>
+
+export type ScorerName = keyof typeof SCORERS
+export const SCORER_NAMES = Object.keys(SCORERS) as ScorerName[]

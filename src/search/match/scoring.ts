@@ -2,18 +2,14 @@
 import {TERM_HEAD_BYTES, fieldOfTerm, termOf} from '../document/analyse.ts'
 import {Subset, addRow, hasRow, type Bitmap} from '../index/bitmap.ts'
 import {NOT_FOUND} from '../index/name-table.ts'
-import {ROW_BITS, type IndexSegment} from '../index/segment.ts'
 import {hasWords, type PatternQuery, type Query} from '../query/query.ts'
 import {distancePenalty} from './proximity.ts'
 import type {Work} from '../../json/meter.ts'
-import type {IndexView, SegmentView} from '../index/index-view.ts'
+import type {IndexView} from '../index/index-view.ts'
+import type {IndexSegment} from '../index/segment.ts'
 import type {Matcher} from './matcher.ts'
+import type {Ranking} from './ranking.ts'
 import type {Formula, Scored} from './scorers.ts'
-
-/** Up to this many entries, the documents of a word are counted exactly, so that all copies give the same scores. */
-const COUNTED_MAX = 20_000
-/** With more words than this in a segment, a pattern takes their rarity from that segment alone. */
-const EXPANDED_MAX = 200
 
 /** The rows of one segment that are being scored, ascending. Arrays of scores are parallel to `rows`. */
 interface Batch {
@@ -26,12 +22,14 @@ export class Scoring {
   readonly #view: IndexView
   readonly #formula: Formula
   readonly #document: Scored
-  readonly #rarities = new Map<string, number>()
+  readonly #ranking: Ranking
 
-  constructor(view: IndexView, formula: Formula) {
+  /** The ranking must have its statistics. */
+  constructor(view: IndexView, ranking: Ranking) {
     this.#view = view
-    this.#formula = formula
-    this.#document = {length: 0, topFrequency: 1, meanLength: view.wordCount / Math.max(1, view.documentCount)}
+    this.#ranking = ranking
+    this.#formula = ranking.formula
+    this.#document = {length: 0, topFrequency: 1, meanLength: ranking.meanLength}
   }
 
   /**
@@ -62,7 +60,8 @@ export class Scoring {
   *#add(query: Query, batch: Batch, within: Bitmap, weight: number, scores: Float64Array): Work {
     const {matcher, rows} = batch
     if (query.kind === 'terms')
-      for (const form of query.forms) yield* this.#addWord(form, batch, within, weight, scores)
+      for (const form of query.forms)
+        yield* this.#addWord(form, batch, within, weight * this.#ranking.rarityOf(form), scores)
     else if (query.kind === 'pattern') yield* this.#addPattern(query, batch, within, weight, scores)
     else if (query.kind === 'weight') yield* this.#add(query.child, batch, within, weight * query.weight, scores)
     else if (query.kind === 'and')
@@ -91,33 +90,26 @@ export class Scoring {
   }
 
   *#addPattern(query: PatternQuery, batch: Batch, within: Bitmap, weight: number, scores: Float64Array): Work {
-    const {postings, rowCount} = batch.matcher.segment
+    const ranking = this.#ranking
+    const {terms} = batch.matcher.segment.postings
     const ids = yield* batch.matcher.expand(query)
-    if (ids.length > EXPANDED_MAX) {
-      for (const id of ids) {
-        const rarity = this.#formula.rarity(postings.rowCount(id), rowCount)
-        yield* this.#addWord([postings.terms.get(id)], batch, within, weight, scores, rarity)
-      }
-      return
+    if (ranking.isOneWord(query)) {
+      const all = ids.map((id) => terms.get(id))
+      return yield* this.#addWord(all, batch, within, weight * ranking.rarityOf(query), scores)
     }
-    for (const word of [...new Set(ids.map((id) => postings.terms.get(id, TERM_HEAD_BYTES)))].sort())
-      yield* this.#addWord(
-        query.fields.map(({number}) => termOf(number, word)),
-        batch,
-        within,
-        weight,
-        scores,
-      )
+    for (const word of [...new Set(ids.map((id) => terms.get(id, TERM_HEAD_BYTES)))].sort()) {
+      const own = query.fields.map(({number}) => termOf(number, word))
+      yield* this.#addWord(own, batch, within, weight * ranking.rarityOf(query, word), scores)
+    }
   }
 
-  /** `terms`: one word in several fields. */
+  /** `terms`: one word in several fields. `weight` includes its rarity. */
   *#addWord(
     terms: readonly string[],
     {matcher, rows, frequencies}: Batch,
     within: Bitmap,
     weight: number,
     scores: Float64Array,
-    rarity?: number,
   ): Work {
     const {meter, index} = this.#view
     const {postings} = matcher.segment
@@ -132,10 +124,8 @@ export class Scoring {
       }
       if (meter.spend(0.5 + (id === NOT_FOUND ? 0 : postings.each(id, within, visit)))) yield meter.take()
     }
-    if (places.length === 0) return
-    const factor = weight * (rarity ?? (yield* this.#rarityOf(terms)))
     for (const place of places) {
-      scores[place]! += factor * this.#ofTerm(frequencies[place]!, matcher.segment, rows[place]!)
+      scores[place]! += weight * this.#ofTerm(frequencies[place]!, matcher.segment, rows[place]!)
       frequencies[place] = 0
     }
     meter.spend(places.length / 12)
@@ -145,35 +135,6 @@ export class Scoring {
     this.#document.length = segment.lengthOf(row)
     this.#document.topFrequency = segment.topFrequencyOf(row)
     return this.#formula.ofTerm!(frequency, this.#document)
-  }
-
-  *#rarityOf(terms: readonly string[]): Work<number> {
-    const name = terms.join()
-    const total = this.#view.documentCount
-    const rarity =
-      this.#rarities.get(name) ?? this.#formula.rarity(Math.min(total, yield* this.#countDocuments(terms)), total)
-    this.#rarities.set(name, rarity)
-    return rarity
-  }
-
-  *#countDocuments(terms: readonly string[]): Work<number> {
-    const {segments, meter, documentCount} = this.#view
-    const lists: {readonly of: SegmentView; readonly id: number}[] = []
-    let [entries, rowCount] = [0, 0]
-    for (const of of segments) {
-      rowCount += of.segment.rowCount
-      for (const term of terms) {
-        const id = of.segment.postings.find(term)
-        if (id !== NOT_FOUND && lists.push({of, id})) entries += of.segment.postings.rowCount(id)
-      }
-      if (meter.spend(0.2 * terms.length)) yield meter.take()
-    }
-    if (entries > COUNTED_MAX) return Math.ceil((entries * documentCount) / rowCount)
-    const documents = new Set<number>()
-    for (const {of, id} of lists)
-      of.segment.postings.each(id, of.live, (row) => documents.add((of.segment.slot << ROW_BITS) | row))
-    meter.spend(entries / 15)
-    return documents.size
   }
 }
 

@@ -49,8 +49,9 @@ function parseTag(scanner: Scanner): {tag: string; isWildcard: boolean; isOpenBe
   if (found === null) throw scanner.error('expected a tag')
   const text = quoted ? (quoted[3] ?? quoted[4]!) : found[2]!
   const isWildcard = quoted?.[2] === 'w'
-  const isParam = text.startsWith('$') && (isWildcard || !quoted)
-  const tag = isParam ? scanner.resolve(text) : isWildcard ? text : withoutEscapes(text)
+  let tag = isWildcard ? text : withoutEscapes(text)
+  if (text.startsWith('$') && isWildcard) tag = scanner.resolve(text)
+  else if (text.startsWith('$') && !quoted) tag = text.replace(/[^ \t-\r]+/g, (word) => scanner.resolveText(word))
   return {tag, isWildcard, isOpenBefore: found[1] === '*', isOpenAfter: found.at(-1) === '*'}
 }
 
@@ -82,7 +83,9 @@ function bracketWords(scanner: Scanner): string[] {
 
 function resolveBound(scanner: Scanner, word: string): string {
   const at = word.indexOf('$')
-  return at < 0 ? word : (word.slice(0, at) + scanner.resolve(word.slice(at))).replace('--', '')
+  return at < 0
+    ? word
+    : (word.slice(0, at) + scanner.resolve(word.slice(at))).replace(/-([-+])/, (_, sign) => (sign === '-' ? '' : '-'))
 }
 
 /** `@field >= 5` and the like. */

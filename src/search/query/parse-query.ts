@@ -180,7 +180,8 @@ class QueryParser {
       return of(
         withoutStems(wildcardPattern(foldCase(found[1]!.startsWith('$') ? scanner.resolve(found[1]!) : found[1]!))),
       )
-    if ((found = scanner.match(FUZZY))) return of(fuzzyPattern(foldCase(scanner.resolve(found[2]!)), found[1]!.length))
+    if ((found = scanner.match(FUZZY)))
+      return of(fuzzyPattern(foldCase(scanner.resolveText(found[2]!)), found[1]!.length))
     if ((found = scanner.match(PHRASE))) return this.#phrase(found[1] ?? found[2]!, scope)
     if ((found = scanner.match(WORD))) {
       const word = foldCase(this.#resolveWord(found[2]!))
@@ -194,7 +195,7 @@ class QueryParser {
   /** A `$` in a user's text looks like a parameter. As in Redis, a syntax error in that text is reported first. */
   #resolveWord(token: string): string {
     const isUnknown = token.startsWith('$') && !this.#options.params.has(token.slice(1))
-    return isUnknown ? (this.#unknownParam ??= token) : this.#scanner.resolve(token)
+    return isUnknown ? (this.#unknownParam ??= token) : this.#scanner.resolveText(token)
   }
 
   #phrase(text: string, scope: Scope): Query | null {

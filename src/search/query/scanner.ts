@@ -66,6 +66,11 @@ export class Scanner {
     return value
   }
 
+  /** Like `resolve`, for a word or tag. As in Redis, a parameter's value loses its escapes too. */
+  resolveText(token: string): string {
+    return withoutEscapes(token.startsWith('$') ? this.resolve(token) : token)
+  }
+
   nested<Result>(parse: () => Result): Result {
     if (++this.#depth > SEARCH_DEPTH_MAX) throw this.error(`nested more than ${SEARCH_DEPTH_MAX} levels deep`)
     const result = parse()

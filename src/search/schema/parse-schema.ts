@@ -49,6 +49,7 @@ function parseOptions(args: Arguments): Omit<Schema, 'fields' | 'byName'> {
   let prefixes: string[] = []
   let stopWords = STOP_WORDS
   let score = 1
+  let skipsOlderKeys = false
   const hints: string[] = []
   while (!args.take('SCHEMA')) {
     if (args.isDone) throw new SearchError('No schema found')
@@ -58,10 +59,10 @@ function parseOptions(args: Arguments): Omit<Schema, 'fields' | 'byName'> {
     else if (args.take('SCORE')) score = args.number(0, 1)
     else if (args.take('LANGUAGE')) requireEnglish(args)
     else if (HINTS.includes(args.ahead)) hints.push(args.oneOf(HINTS))
-    // Every copy derives its index from the keys, so none can leave the older keys out.
-    else if (!args.take('SKIPINITIALSCAN')) throw args.unknown(LACKING_OPTIONS)
+    else if (args.take('SKIPINITIALSCAN')) skipsOlderKeys = true
+    else throw args.unknown(LACKING_OPTIONS)
   }
-  return {keyType, prefixes: prefixes.length === 0 ? [''] : prefixes, stopWords, score, hints}
+  return {keyType, prefixes: prefixes.length === 0 ? [''] : prefixes, stopWords, score, hints, skipsOlderKeys}
 }
 
 export function requireEnglish(args: Arguments): void {
@@ -95,10 +96,15 @@ function parseField(args: Arguments, number: number, isJson: boolean): Field {
   return {number, identifier, path, name, type, flags, weight, separator, vector}
 }
 
-/** Null if the text is no path. */
+/** Null if the text is no path. Unlike the JSON commands, search reads `$name` as `$.name`. */
 export function jsonPathOf(text: string): Path | null {
   try {
-    return parsePath(Buffer.from(text, 'latin1'))
+    return parsePath(
+      Buffer.from(
+        text.replace(/^\$(?=[\w\x80-\xff])/, () => '$.'),
+        'latin1',
+      ),
+    )
   } catch (error) {
     if (error instanceof JsonError) return null
     throw error

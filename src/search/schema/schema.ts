@@ -61,6 +61,8 @@ export interface Schema {
   readonly score: number
   /** Options that only save memory in Redis. They have no effect here, but FT.INFO lists them. */
   readonly hints: readonly string[]
+  /** SKIPINITIALSCAN. FT.CREATE refuses it, but a definition that version 0.9 has stored may have it. */
+  readonly skipsOlderKeys: boolean
   readonly fields: readonly Field[]
   readonly byName: ReadonlyMap<string, Field>
 }

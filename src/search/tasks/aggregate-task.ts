@@ -2,7 +2,7 @@
  * FT.AGGREGATE. Masters run the first phase. They send the rows of their page, the states of their groups, or all rows
  * if a reducer needs them. After a KNN clause they run no stage, since only the client's node knows the nearest k.
  */
-import {ALL_FIELDS, Pipeline} from '../aggregate/pipeline.ts'
+import {ALL_FIELDS, FIRST_OF, Pipeline} from '../aggregate/pipeline.ts'
 import {
   GroupSink,
   HIDDEN_SLOTS,
@@ -15,13 +15,14 @@ import {
 import {Arguments} from '../arguments.ts'
 import {checkResultBytes} from '../document/content.ts'
 import {Finder} from '../match/finder.ts'
-import {QueryRequest} from '../match/query-request.ts'
+import {QueryRequest, type QueryDefaults} from '../match/query-request.ts'
 import {sizeOfValue} from '../value.ts'
 import {fieldsPart, withDocument, writeResults} from './results-reply.ts'
 import {rowsOfParts, totalOf, type Part, type Task} from './task.ts'
+import {Ranking} from '../match/ranking.ts'
 import type {Meter, Work} from '../../json/meter.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {IndexView} from '../index/index-view.ts'
+import type {Hit, IndexView} from '../index/index-view.ts'
 import type {ParsedQuery} from '../query/query.ts'
 import type {Schema} from '../schema/schema.ts'
 
@@ -56,30 +57,32 @@ export function writeAggregated(out: ReplyWriter, {total, isCounted, rows}: Aggr
 }
 
 export class AggregateTask implements Task {
+  readonly ranking: Ranking | null
   readonly #request: QueryRequest
   readonly #meter: Meter
   readonly #query: ParsedQuery
   readonly #pipeline: Pipeline
   readonly #openCursor: OpenCursor
   readonly #cursor: CursorOptions | null = null
-  readonly #hasScores: boolean = false
 
   /** `words` begin with the query. Throws a SearchError. */
-  constructor(schema: Schema, words: readonly string[], meter: Meter, openCursor: OpenCursor) {
+  constructor(schema: Schema, words: readonly string[], meter: Meter, defaults: QueryDefaults, openCursor: OpenCursor) {
     const args = new Arguments(words, 'FT.AGGREGATE')
-    const request = (this.#request = new QueryRequest(schema, args.text()))
+    const request = (this.#request = new QueryRequest(schema, args.text(), defaults))
     const pipeline = (this.#pipeline = new Pipeline(request, meter))
     const stages: (() => void)[] = []
+    let hasScores = false
     this.#meter = meter
     this.#openCursor = openCursor
     while (!args.isDone) {
-      if (args.take('ADDSCORES')) this.#hasScores = true
+      if (args.take('ADDSCORES')) hasScores = true
       else if (args.take('WITHCURSOR')) this.#cursor = parseCursor(args)
       else if (!request.takeOption(args)) stages.push(pipeline.parseStage(args))
     }
     this.#query = request.parse()
     for (const name of request.distances.keys()) pipeline.define(name, request.loaderOf(name))
-    if (this.#hasScores) pipeline.define('__score', (_, {score}) => score)
+    this.ranking = hasScores ? new Ranking(this.#query.filter, request.formula) : null
+    if (hasScores) pipeline.define('__score', (_, {score}) => score)
     for (const add of stages) add()
     if (this.#query.knn)
       pipeline.phases.unshift({steps: [], end: {kind: 'page', order: [], offset: 0, count: this.#query.knn.k}})
@@ -90,27 +93,34 @@ export class AggregateTask implements Task {
   }
 
   *collect(view: IndexView): Work<Part> {
-    const {loaded, phases} = this.#pipeline
-    const {steps, end} = phases[0]!
-    const finder = new Finder(view, this.#query, this.#hasScores ? this.#request.formula : null)
+    const {end} = this.#pipeline.phases[0]!
+    const finder = new Finder(view, this.#query, this.ranking)
     const sink = isMerged(end)
       ? new GroupSink(end, this.#meter, true)
       : new RowSink(end?.kind === 'page' ? end : null, this.#meter)
-    let total = 0
-    yield* finder.each((hit) => {
-      const row: Row = [hit.distance, end?.kind === 'group' ? null : hit.key]
-      let bytes = 0
-      for (const {load} of loaded) {
-        const value = load && load(finder, hit)
-        checkResultBytes((bytes += sizeOfValue(value)))
-        row.push(value)
-      }
-      this.#meter.spend(loaded.length / 20)
-      if (!steps.every((step) => step(row))) return
-      sink.add(row)
-      total++
-    })
-    return {total, rows: yield* sink.rows()}
+    const kept = {sink, count: 0}
+    yield* finder.each((hit) => this.#addRow(finder, hit, kept))
+    return {total: kept.count, rows: yield* sink.rows()}
+  }
+
+  *#addRow(finder: Finder, hit: Hit, kept: {readonly sink: GroupSink | RowSink; count: number}): Work {
+    const meter = this.#meter
+    const {loaded, phases} = this.#pipeline
+    const {steps, end} = phases[0]!
+    const row: Row = [hit.distance, end?.kind === 'group' ? null : hit.key]
+    let bytes = 0
+    for (const {load} of loaded) {
+      const value = load && load(finder, hit)
+      checkResultBytes((bytes += sizeOfValue(value)))
+      row.push(value)
+      if (meter.spend(0.05)) yield meter.take()
+    }
+    for (const step of steps) {
+      if (!step(row)) return
+      if (meter.spend(0)) yield meter.take()
+    }
+    kept.sink.add(row)
+    kept.count++
   }
 
   *answer(parts: readonly Part[], out: ReplyWriter): Work {
@@ -145,6 +155,7 @@ export class AggregateTask implements Task {
     const pairs: Row = []
     let document: Row | null = null
     for (const [i, {name, load}] of this.#pipeline.properties.entries()) {
+      if (name.startsWith(FIRST_OF)) continue
       const value = row[HIDDEN_SLOTS + i]!
       if (name === ALL_FIELDS && load && Array.isArray(value)) document = value
       else if (value !== null || load === null) pairs.push(name, value)

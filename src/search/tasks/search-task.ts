@@ -13,6 +13,7 @@ import {
   parseNamedFields,
   type Loader,
   type NamedField,
+  type QueryDefaults,
 } from '../match/query-request.ts'
 import {circleOf, rangeOf} from '../query/field-clauses.ts'
 import {isRanked, type ParsedQuery, type Query} from '../query/query.ts'
@@ -20,6 +21,7 @@ import {Top, firstOf} from '../top.ts'
 import {compareValues, sizeOfValue, type Value} from '../value.ts'
 import {fieldsPart, withDocument, writeResults, type ResultPart} from './results-reply.ts'
 import {rowsOfParts, totalOf, writeValue, type Part, type Task} from './task.ts'
+import {Ranking} from '../match/ranking.ts'
 import type {Meter, Work} from '../../json/meter.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Hit, IndexView} from '../index/index-view.ts'
@@ -32,7 +34,14 @@ const ID_PART: ResultPart = ['id', (out, row) => writeValue(out, row[KEY]!)]
 const SCORE_PART: ResultPart = ['score', (out, row) => out.double(row[SCORE] as number)]
 const FIELDS_PART = fieldsPart((row) => row[FIELDS] as Value[])
 
+interface FieldLoader {
+  readonly name: string
+  readonly load: Loader
+  readonly isDistance: boolean
+}
+
 export class SearchTask implements Task {
+  readonly ranking: Ranking | null
   readonly #request: QueryRequest
   readonly #meter: Meter
   readonly #query: ParsedQuery
@@ -45,12 +54,13 @@ export class SearchTask implements Task {
   #hasSortKeys = false
 
   /** `words` begin with the query. Throws a SearchError. */
-  constructor(schema: Schema, words: readonly string[], meter: Meter) {
+  constructor(schema: Schema, words: readonly string[], meter: Meter, defaults: QueryDefaults) {
     const args = new Arguments(words, 'FT.SEARCH')
     this.#meter = meter
-    this.#request = new QueryRequest(schema, args.text())
+    this.#request = new QueryRequest(schema, args.text(), defaults)
     while (!args.isDone) if (!this.#request.takeOption(args)) this.#takeOption(args)
     this.#query = this.#request.parse()
+    this.ranking = this.#isByScore || this.#hasScores ? new Ranking(this.#query.filter, this.#request.formula) : null
     this.#hasContent &&= this.#returned?.length !== 0
     const name = this.#sort?.name
     if (name !== undefined && !schema.byName.has(name) && !this.#request.distances.has(name))
@@ -84,12 +94,16 @@ export class SearchTask implements Task {
     return knn !== null && this.#sort !== null && (this.#sort.name !== knn.alias || this.#sort.direction < 0)
   }
 
+  get #isByScore(): boolean {
+    const {filter, knn} = this.#query
+    return this.#sort === null && knn === null && (this.#hasScores || isRanked(filter))
+  }
+
   *collect(view: IndexView): Work<Part> {
     const {offset, count} = this.#limit
-    const {filter, knn} = this.#query
     const direction = this.#sort?.direction ?? 1
-    const isByScore = this.#sort === null && knn === null && (this.#hasScores || isRanked(filter))
-    const finder = new Finder(view, this.#query, isByScore || this.#hasScores ? this.#request.formula : null)
+    const isByScore = this.#isByScore
+    const finder = new Finder(view, this.#query, this.ranking)
     const sortValueOf = this.#sortLoader(isByScore)
     const top = new Top<Hit>(
       this.#sortsLater ? Infinity : offset + count,
@@ -105,10 +119,11 @@ export class SearchTask implements Task {
       if (isByScore) finder.scoreFloor = top.last?.score ?? 0
     }
     const total = yield* finder.each(count === 0 ? null : visit)
-    const fieldsOf = this.#hasContent ? this.#fieldsLoader() : () => null
+    const loaders = this.#fieldLoaders()
     const rows: Row[] = []
     for (const hit of yield* top.sorted(this.#meter)) {
-      rows.push([hit.distance, hit.key, hit.sortValue, hit.score, fieldsOf(finder, hit)])
+      const fields = this.#hasContent ? yield* this.#fieldsOf(finder, hit, loaders) : null
+      rows.push([hit.distance, hit.key, hit.sortValue, hit.score, fields])
       size.add(sizeOfValue(rows.at(-1)!))
       if (this.#meter.spend(0.3)) yield this.#meter.take()
     }
@@ -122,27 +137,29 @@ export class SearchTask implements Task {
   }
 
   /** As in Redis, distances and the field of SORTBY come first. */
-  #fieldsLoader(): Loader {
+  #fieldLoaders(): FieldLoader[] {
     const request = this.#request
     const first = [...request.distances.keys(), ...(this.#sort ? [this.#sort.name] : [])]
     const wanted = new Map(
       this.#returned?.map(({source, alias}) => [alias ?? source, source]) ?? first.map((name) => [name, name]),
     )
-    const loaders = [...new Set([...first.filter((name) => wanted.has(name)), ...wanted.keys()])].map((name) => {
+    return [...new Set([...first.filter((name) => wanted.has(name)), ...wanted.keys()])].map((name) => {
       const source = wanted.get(name)!
       return {name, load: request.loaderOf(source), isDistance: request.distances.has(source)}
     })
-    return (finder, hit) => {
-      const pairs: Value[] = []
-      const size = new ResultSize()
-      for (const {name, load, isDistance} of loaders) {
-        const value = load(finder, hit)
-        size.add(sizeOfValue(value))
-        // A document's own number keeps all its digits.
-        if (value !== null) pairs.push(name, typeof value === 'number' && !isDistance ? String(value) : value)
-      }
-      return this.#returned ? pairs : withDocument(pairs, finder.loadAll(hit, request.wantsAll))
+  }
+
+  *#fieldsOf(finder: Finder, hit: Hit, loaders: readonly FieldLoader[]): Work<Value[]> {
+    const pairs: Value[] = []
+    const size = new ResultSize()
+    for (const {name, load, isDistance} of loaders) {
+      const value = load(finder, hit)
+      size.add(sizeOfValue(value))
+      // A document's own number keeps all its digits.
+      if (value !== null) pairs.push(name, typeof value === 'number' && !isDistance ? String(value) : value)
+      if (this.#meter.spend(0)) yield this.#meter.take()
     }
+    return this.#returned ? pairs : withDocument(pairs, finder.loadAll(hit, this.#request.wantsAll))
   }
 
   *answer(parts: readonly Part[], out: ReplyWriter): Work {

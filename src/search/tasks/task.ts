@@ -9,6 +9,7 @@ import {sizeOfValue, toText, type Value} from '../value.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Row} from '../aggregate/stages.ts'
 import type {IndexView} from '../index/index-view.ts'
+import type {Ranking} from '../match/ranking.ts'
 
 export interface Part {
   /** How many documents or rows the master has found, of which `rows` may be only the first. */
@@ -23,6 +24,8 @@ export interface Task {
   readonly takesUnbuilt?: true
   /** `collect` changes keys. */
   readonly isWrite?: true
+  /** Set if the task scores documents. */
+  readonly ranking?: Ranking | null
   collect(view: IndexView): Work<Part>
   /** Writes the client's reply. */
   answer(parts: readonly Part[], out: ReplyWriter): Work

@@ -1,7 +1,7 @@
 /** The patterns that match words or tags: `pre*`, `*suffix`, `*infix*`, `w'wild?card*'` and `%fuzzy%`. */
 import {matchesGlob} from '../../base/glob.ts'
 import {SearchError} from '../arguments.ts'
-import {charactersOf} from './words.ts'
+import {CHARACTER} from './words.ts'
 
 export interface WordPattern {
   /** Every match begins with these bytes. */
@@ -15,6 +15,7 @@ const BYTE_COST = 0.005
 /** Wildcard and fuzzy patterns cost the pattern's length times the word's, so both lengths have a limit. */
 const PATTERN_BYTES_MAX = 256
 const WILDCARD_WORD_BYTES_MAX = 16 * 1024
+const OWN_CHARACTERS_MAX = 127
 
 export function affixPattern(part: string, isOpenBefore: boolean, isOpenAfter: boolean): WordPattern {
   if (!isOpenBefore) return {prefix: part, byteCost: 0, matches: () => true}
@@ -23,23 +24,38 @@ export function affixPattern(part: string, isOpenBefore: boolean, isOpenAfter: b
 
 export function wildcardPattern(pattern: string): WordPattern {
   checkLength(pattern)
+  const narrow = oneByteEach(pattern)
   const glob = Buffer.from(
-    pattern.replace(/\\[^]|\[/g, (found) => (found === '[' ? '\\[' : found)),
+    narrow(pattern).replace(/\\[^]|\[/g, (found) => (found === '[' ? '\\[' : found)),
     'latin1',
   )
   return {
     prefix: /^[^*?\\]*/.exec(pattern)![0],
     byteCost: BYTE_COST * pattern.length,
-    matches: (word) => word.length <= WILDCARD_WORD_BYTES_MAX && matchesGlob(glob, Buffer.from(word, 'latin1')),
+    matches: (word) => word.length <= WILDCARD_WORD_BYTES_MAX && matchesGlob(glob, Buffer.from(narrow(word), 'latin1')),
   }
 }
 
 export function fuzzyPattern(word: string, editsMax: number): WordPattern {
   checkLength(word)
-  const wanted = charactersOf(word)
+  const narrow = oneByteEach(word)
+  const wanted = narrow(word)
   const edits = new Int32Array(wanted.length + 1)
-  const matches = (other: string): boolean => isWithinEdits(wanted, charactersOf(other), editsMax, edits)
+  const matches = (other: string): boolean => isWithinEdits(wanted, narrow(other), editsMax, edits)
   return {prefix: '', byteCost: (BYTE_COST * word.length) / 2, matches}
+}
+
+/**
+ * Returns a function that shortens each character outside ASCII to one byte. Those of the pattern get their own, and
+ * all others share one.
+ */
+function oneByteEach(pattern: string): (word: string) => string {
+  const own = [...new Set(pattern.match(CHARACTER)?.filter((one) => one >= '\x80'))]
+  if (own.length > OWN_CHARACTERS_MAX)
+    throw new SearchError(`A wildcard or fuzzy term may have at most ${OWN_CHARACTERS_MAX} different letters`)
+  const bytes = new Map(own.map((one, i) => [one, String.fromCharCode(0x80 + i)]))
+  const shorten = (one: string): string => (one < '\x80' ? one : (bytes.get(one) ?? '\xff'))
+  return (word) => (/[\x80-\xff]/.test(word) ? word.replace(CHARACTER, shorten) : word)
 }
 
 function checkLength({length}: string): void {

@@ -12,6 +12,8 @@ export const STOP_WORDS: ReadonlySet<string> = new Set(
 export const STEM_MARK = '+'
 export const STEMMED_BYTES_MIN = 4
 const STEMMED_BYTES_MAX = 64
+/** A character of UTF-8, or any other byte. */
+export const CHARACTER = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^]/g
 const BACKSLASH = 92
 const IS_LETTER = Uint8Array.from({length: 256}, (_, byte) => Number(/[\w\x80-\xff]/.test(String.fromCharCode(byte))))
 
@@ -32,18 +34,23 @@ export function withoutEscapes(text: string): string {
 }
 
 /** Decodes UTF-8. */
-export function charactersOf(bytes: string): string {
+function charactersOf(bytes: string): string {
   return /[\x80-\xff]/.test(bytes) ? Buffer.from(bytes, 'latin1').toString() : bytes
 }
 
-/** Changes the case of UTF-8 text. In other bytes only ASCII letters change. */
+/** Changes the case of UTF-8 text. Bytes that are not UTF-8 stay as they are. */
 export function changeCase(bytes: string, change: (text: string) => string): string {
   const text = charactersOf(bytes)
   if (text === bytes) return change(text)
-  return text.includes('\ufffd') ? bytes.replace(/[a-z]+/gi, change) : Buffer.from(change(text)).toString('latin1')
+  if (!text.includes('\ufffd')) return Buffer.from(change(text)).toString('latin1')
+  return bytes.replace(CHARACTER, (one) => (charactersOf(one).includes('\ufffd') ? one : changeCase(one, change)))
 }
 
-const lower = (text: string): string => text.toLowerCase()
+/** Σ has another lower case at the end of a word. A prefix would then not find the longer word. */
+function lower(text: string): string {
+  const lowered = text.toLowerCase()
+  return lowered.includes('ς') ? lowered.replaceAll('ς', 'σ') : lowered
+}
 
 export function foldCase(bytes: string): string {
   return changeCase(bytes, lower)

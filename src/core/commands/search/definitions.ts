@@ -29,6 +29,9 @@ import type {Answer} from '../../execution/waiting/waits.ts'
 const ERR_UNKNOWN_INDEX = 'Unknown Index name'
 const ERR_UNKNOWN_TARGET = 'Unknown index name (or name is an alias itself)'
 const ERR_NO_ALIAS = 'Alias does not exist'
+/** Every copy derives its index from the keys, so none can leave the older keys out. */
+const ERR_SKIPS_SCAN =
+  'kv does not support SKIPINITIALSCAN: an index has all keys with its prefixes. Leave it out, or use a new prefix'
 const DEFINITION_BYTES_MAX = 128 * 1024
 
 function change(c: Context, edit: IndexEdit): void {
@@ -56,7 +59,11 @@ function create(c: Context, [name, ...args]: string[]): void {
   const tag = indexTagOf(c.engine.databases.spread, owner)
   const isTaken = (catalog: Catalog): boolean =>
     storedNamed(catalog, ownerOfIndex(catalog.spread, {tag}), name!) !== undefined
-  if (!isTaken(c.engine.scripting.catalog)) requireIndexAccess(c, checkedSchema(args))
+  if (!isTaken(c.engine.scripting.catalog)) {
+    const schema = checkedSchema(args)
+    requireIndexAccess(c, schema)
+    if (schema.skipsOlderKeys) throw new SearchError(ERR_SKIPS_SCAN)
+  }
   change(c, (catalog, id) => {
     if (isTaken(catalog)) throw new Refusal('Index already exists')
     return [...catalog.indexes, {id, name: name!, aliases: [], tag, args}]
@@ -66,9 +73,9 @@ function create(c: Context, [name, ...args]: string[]): void {
 function alter(c: Context, [name, ...words]: string[]): void {
   const {stored} = indexNamed(c, name!, 'Unknown index name')
   const options = new Arguments(words, 'FT.ALTER')
-  const skipped = Number(options.take('SKIPINITIALSCAN'))
+  if (options.take('SKIPINITIALSCAN')) throw new SearchError(ERR_SKIPS_SCAN)
   if (!options.take('SCHEMA') || !options.take('ADD')) throw new SearchError('ALTER must be followed by SCHEMA ADD')
-  const args = [...stored.args, ...words.slice(skipped + 2)]
+  const args = [...stored.args, ...words.slice(2)]
   checkedSchema(args)
   change(c, ({indexes}, token) => replacing(indexes, stored, (old) => ({...old, id: successorId(token), args})))
 }

@@ -3,28 +3,72 @@
  * that it skipped. They are requested again, so a bucket that moves meanwhile is searched exactly once.
  *
  *   DBSEARCH index-id buckets command argument ...   ->   [[total, buckets left], row ...]
+ *
+ * A search that scores takes two rounds (search/match/ranking.ts). STATISTICS comes before the command in the first,
+ * and RANKED with the sums in the second.
  */
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {isErrorReply} from '../../../resp/reply-elements.ts'
 import {SearchError} from '../../../search/arguments.ts'
-import {readRows, writeRows, writeValue, type Part} from '../../../search/tasks/task.ts'
+import {readRows, writeRows, writeValue, type Part, type Task} from '../../../search/tasks/task.ts'
 import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
 import {searchErrorText} from './index-access.ts'
 import {withTimeout, type Reading} from './read-here.ts'
+import {LEVEL_10} from '../../../base/feature-level.ts'
 import type {Meter, Work} from '../../../json/meter.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Row} from '../../../search/aggregate/stages.ts'
+import type {IndexView} from '../../../search/index/index-view.ts'
+import type {Ranking} from '../../../search/match/ranking.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 import type {HeldQuery} from '../../execution/search/held-query.ts'
 import type {Share} from '../../execution/search/shares.ts'
 
 const RETRY_MS = 10
+const STATISTICS = 'statistics'
+const RANKED = 'ranked'
 
 /**
  * `words`: the command's name in lower case, and its arguments after the index. Throws a SearchError or QuerySpoiled.
  */
-export function* askMasters(reading: Reading, words: readonly string[]): Steps<Part[]> {
+export function* searchMasters(reading: Reading, words: readonly string[]): Steps<Part[]> {
+  const own = withDefaults(reading, words)
+  if (!needsStatistics(reading)) return yield* askMasters(reading, own)
+  return yield* askMasters(reading, ranked(reading, yield* askMasters(reading, [STATISTICS, ...own]), own))
+}
+
+/** Masters do not use their own settings, which may differ while a change spreads. The client's options win. */
+function withDefaults({engine}: Pick<Reading, 'engine'>, words: readonly string[]): readonly string[] {
+  const {dialect, scorer} = engine.search.defaults
+  const isQuery = words[0] === 'ft.search' || words[0] === 'ft.aggregate'
+  return isQuery ? words.toSpliced(2, 0, 'DIALECT', `${dialect}`, 'SCORER', scorer) : words
+}
+
+/** The master of an ordinary database has its whole index. */
+function needsStatistics({engine, upkeep, task}: Omit<Reading, 'job' | 'mayWait'>): boolean {
+  return Boolean(task.ranking) && upkeep.keys.onlyBucket < 0 && (engine.cluster?.map.level ?? 0) >= LEVEL_10
+}
+
+function ranked({task: {ranking}}: Pick<Reading, 'task'>, counts: readonly Part[], words: readonly string[]): string[] {
+  ranking!.take(counts.map(({rows}) => rows))
+  return [RANKED, JSON.stringify(ranking!.sums), ...words]
+}
+
+/** The task for the words of a DBSEARCH. `taskOf` gives that of a client's command. */
+export function taskOfMaster(words: readonly string[], taskOf: (words: readonly string[]) => Task): Task {
+  const task = taskOf(words.slice(words[0] === STATISTICS ? 1 : words[0] === RANKED ? 2 : 0))
+  if (words[0] === RANKED) task.ranking!.take([JSON.parse(words[1]!) as Row[]])
+  if (words[0] !== STATISTICS) return task
+  return {timeoutMs: task.timeoutMs, collect: (view) => countPart(task.ranking!, view), answer: task.answer.bind(task)}
+}
+
+function* countPart(ranking: Ranking, view: IndexView): Work<Part> {
+  return {total: 0, rows: yield* ranking.count(view)}
+}
+
+function* askMasters(reading: Reading, words: readonly string[]): Steps<Part[]> {
   const {engine, upkeep, job} = reading
   const {forwarding} = engine.databases
   if (forwarding === null || !reading.mayWait) throw new SearchError(ERR_NO_MASTER)
@@ -76,32 +120,34 @@ function* askRound(
   return left
 }
 
-/** Like `askMasters`, for a transaction that holds every bucket. */
+/** Like `searchMasters`, for a transaction that holds every bucket. */
 export function heldQuery(reading: Omit<Reading, 'job' | 'mayWait'>, words: readonly string[]): HeldQuery {
   const {engine, upkeep, task, meter} = reading
   const {shares} = engine.search
-  const requests = shares.byMaster(shares.rangesOf(upkeep), engine.cluster?.map).map(({first, ranges}) => ({
-    bucket: first,
-    words: ['DBSEARCH', upkeep.id, ranges, ...words].map((word) => Buffer.from(word, 'latin1')),
-  }))
-  return {
-    requests,
+  const own = withDefaults(reading, words)
+  const round = (asked: readonly string[], isLast: boolean): HeldQuery => ({
+    requests: shares.byMaster(shares.rangesOf(upkeep), engine.cluster?.map).map(({first, ranges}) => ({
+      bucket: first,
+      words: ['DBSEARCH', upkeep.id, ranges, ...asked].map((word) => Buffer.from(word, 'latin1')),
+    })),
     *answer(replies, out) {
       const parts: Part[] = []
       try {
         for (const reply of replies) {
           const part = yield* readPart(reply, meter)
-          if (part?.left !== '') return false
+          if (part?.left !== '') return 'too early'
           parts.push(part)
         }
+        if (!isLast) return round(ranked(reading, parts, own), true)
         yield* withTimeout(reading, task.answer(parts, out))
       } catch (error) {
         out.clear()
         out.error(searchErrorText(error))
       }
-      return true
+      return null
     },
-  }
+  })
+  return needsStatistics(reading) ? round([STATISTICS, ...own], false) : round(own, true)
 }
 
 /** A master's reply to DBSEARCH. */

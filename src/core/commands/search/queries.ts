@@ -14,7 +14,7 @@ import {startSteps, type JobContext, type ReplyHead, type Steps} from '../../exe
 import {newCursorId} from '../../execution/search/cursors.ts'
 import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
 import {deleteTask} from './delete-task.ts'
-import {askMasters, heldQuery, writePart} from './fan-out.ts'
+import {heldQuery, searchMasters, taskOfMaster, writePart} from './fan-out.ts'
 import {
   ERR_INDEX_DENIED,
   allowsIndex,
@@ -26,6 +26,7 @@ import {
   wordsOfRequest,
 } from './index-access.ts'
 import {coverageOf, readHere, withTimeout, type Reading} from './read-here.ts'
+import {USUAL_DEFAULTS, type QueryDefaults} from '../../../search/match/query-request.ts'
 import type {Part, Task} from '../../../search/tasks/task.ts'
 import type {Command} from '../../execution/command/command.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
@@ -39,17 +40,18 @@ const ERR_KEEPS_CHANGING = 'TRYAGAIN The index or its buckets kept changing duri
 const ATTEMPTS_HERE = 3
 const ATTEMPTS_MAX = 10
 
-/** `words`: as `askMasters` takes them. Throws a SearchError. */
+/** `words`: as `searchMasters` takes them. Throws a SearchError. */
 function taskOf(
   engine: CommandPort,
   session: Session,
   upkeep: Upkeep,
   [name, ...args]: readonly string[],
   meter: Meter,
+  defaults: QueryDefaults = engine.search.defaults,
 ): Task {
   const {schema} = upkeep.index
   const {cursors} = engine.search
-  if (name === 'ft.search') return new SearchTask(schema, args, meter)
+  if (name === 'ft.search') return new SearchTask(schema, args, meter, defaults)
   if (name === 'ft.tagvals') return tagValuesTask(schema, args[0] ?? '', meter)
   if (name === 'ft.dropindex') return deleteTask(engine, upkeep)
   if (name === 'ft.info')
@@ -61,7 +63,7 @@ function taskOf(
   const user = userOf(engine, session)
   const asked = {command: engine.table.byName.get('ft.aggregate')!, database: session.database}
   const denial = (): string | null => (allowsIndex(user, asked, schema, 'read') ? null : ERR_INDEX_DENIED)
-  return new AggregateTask(schema, args, meter, (result, options, out) => {
+  return new AggregateTask(schema, args, meter, defaults, (result, options, out) => {
     const id = newCursorId(engine.chance(), engine.cluster?.selfIndex ?? 0)
     cursors.open({id, user: user.name, denial}, upkeep, result, options, out)
   })
@@ -136,7 +138,7 @@ export function* runTask(reading: Reading, words: readonly string[], mayRunHere:
   const ranges = engine.search.shares.rangesOf(upkeep)
   const answer = (parts: readonly Part[]): Work => withTimeout(reading, task.answer(parts, job.out))
   if (!mayRunHere || coverageOf(engine, upkeep, ranges).left.length > 0)
-    return yield* answer(yield* askMasters(reading, words))
+    return yield* answer(yield* searchMasters(reading, words))
   yield* readHere(reading, ranges, (part, left) => {
     if (left.length > 0) throw new QuerySpoiled()
     return answer([part])
@@ -168,6 +170,6 @@ function* answerNode(
   words: readonly string[],
 ): Steps {
   const {engine, job, upkeep, meter} = reading
-  const task = taskOf(engine, session, upkeep, words, meter)
+  const task = taskOfMaster(words, (own) => taskOf(engine, session, upkeep, own, meter, USUAL_DEFAULTS))
   yield* readHere({...reading, task}, ranges, (part, left) => writePart(job.out, part, left, meter))
 }

@@ -13,7 +13,7 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   ['synonyms', 'ft.syndump ft.synupdate'],
   ['suggestions', 'ft.sugadd ft.sugdel ft.sugget ft.suglen'],
   ['spelling correction', 'ft.spellcheck ft.dictadd ft.dictdel ft.dictdump'],
-  ['FT.CONFIG: use CONFIG SET search-timeout, and DIALECT in each query', 'ft.config'],
+  ['FT.CONFIG: use CONFIG SET with search-timeout, search-default-dialect or search-default-scorer', 'ft.config'],
   [
     'vector sets: use a VECTOR field of FT.CREATE',
     'vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrem vsetattr vsim',

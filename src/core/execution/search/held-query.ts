@@ -5,6 +5,6 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 export interface HeldQuery {
   /** One for each master. */
   readonly requests: readonly {readonly bucket: number; readonly words: readonly Buffer[]}[]
-  /** Writes the client's reply. Returns false instead if a master has not heard of the index yet. */
-  answer(replies: readonly Buffer[], out: ReplyWriter): Work<boolean>
+  /** Returns the next round, or writes the client's reply. It is `too early` if a master has not heard of the index. */
+  answer(replies: readonly Buffer[], out: ReplyWriter): Work<HeldQuery | 'too early' | null>
 }

@@ -3,6 +3,7 @@ import {Indexes} from '../../storage/search/indexes.ts'
 import {JobPace} from '../waiting/job-pace.ts'
 import {Cursors} from './cursors.ts'
 import {Shares} from './shares.ts'
+import {USUAL_DEFAULTS, type QueryDefaults} from '../../../search/match/query-request.ts'
 import type {Member} from '../../cluster/map/member.ts'
 import type {PeerCalls, Procedure} from '../../cluster/peer/calls.ts'
 import type {Eviction} from '../../cluster/reclaim/eviction.ts'
@@ -44,6 +45,8 @@ export class Search {
   readonly lossListeners = new Set<(bucket: number) => void>()
   /** The setting `search-timeout`. */
   timeoutMs = TIMEOUT_MS_DEFAULT
+  /** The settings `search-default-dialect` and `search-default-scorer`. */
+  readonly defaults: QueryDefaults = {...USUAL_DEFAULTS}
   /** The number of flushes whose indexes are not yet dropped on all nodes. */
   pendingDrops = 0
   /** The injected bugs `search-ungated` and `search-asks-once`. */

@@ -17,10 +17,11 @@ const STEP_COST = 5000
 export function* search(p: Planner, queued: QueuedCommand): Plan {
   const out = Object.assign(new ReplyWriter(256), {proto: p.proto})
   yield* holdAll()
-  const query = queryOf(p, queued, out)
-  if (query !== null) {
-    const replies = yield {calls: query.requests.map(({bucket, words}) => callOf(bucket, words))}
-    if (!(yield* inSteps(p, query.answer(replies, out)))) throw new TryAgain(false)
+  for (let query = queryOf(p, queued, out); query !== null;) {
+    const replies: Buffer[] = yield {calls: query.requests.map(({bucket, words}) => callOf(bucket, words))}
+    const next = yield* inSteps(p, query.answer(replies, out))
+    if (next === 'too early') throw new TryAgain(false)
+    query = next
   }
   return out.buf.subarray(0, out.pos)
 }

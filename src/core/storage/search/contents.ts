@@ -82,14 +82,7 @@ export function copyContent(
 
 function copyDocument(text: JsonText, bytesMax: number): ReturnType<typeof copyContent> {
   const bytes = text.distance(0, text.root.end)
-  if (bytes > bytesMax) return null
-  return {
-    bytes,
-    content: JsonText.ofPieces(
-      text.index.labels.map((_, piece) => Buffer.from(text.piece(piece))),
-      text.meter,
-    ),
-  }
+  return bytes > bytesMax ? null : {bytes, content: text.detached()}
 }
 
 function copyHash(pairs: string[]): ReturnType<typeof copyContent> {

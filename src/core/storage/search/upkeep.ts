@@ -163,13 +163,10 @@ export class Upkeep {
     const node = keys.find(key)
     if (node === 0) return index.remove(key)
     const content = contentOf(keys.keyspace, node, this.#owner.effects.time, this.#meter)
-    const values = extractValues(index.schema, content)
-    const changesAt = content instanceof StoredHash ? content.changesAt : Infinity
-    yield* index.put(
-      {key, bucket: keys.bucket, expiresAt: expireAt(keys.keyspace.memory, node), changesAt},
-      values,
-      this.#meter,
-    )
+    const head = {key, bucket: keys.bucket, expiresAt: expireAt(keys.keyspace.memory, node), changesAt: Infinity}
+    const values = yield* extractValues(index.schema, content)
+    if (content instanceof StoredHash) head.changesAt = content.changesAt
+    yield* index.put(head, values, this.#meter)
   }
 
   #scanSome(scan: {bucket: number; cursor: number; seen: number}): number {

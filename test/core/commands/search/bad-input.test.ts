@@ -5,7 +5,6 @@
  */
 import {expect, test} from 'vitest'
 import {Prng} from '../../../../src/base/prng.ts'
-import {SEARCH_DOCUMENT_BYTES_MAX} from '../../../../src/constants.ts'
 import {SEARCH_FUNCTIONS} from '../../../../src/search/aggregate/functions.ts'
 import {SCORERS} from '../../../../src/search/match/scorers.ts'
 import {seeds} from '../../../support/scale.ts'
@@ -21,7 +20,6 @@ test.each([
   ['v', floats([1, Infinity])],
   ['n', '0x10'],
   ['p', '200,0'],
-  ['t', 'x'.repeat(SEARCH_DOCUMENT_BYTES_MAX + 1)],
 ])('a bad value of %s keeps its document out until it is fixed (%#)', (field, value) => {
   const s = new Searcher(SCHEMA)
   s.line('HSET k g a', field, value)

@@ -38,6 +38,11 @@ export class Client {
     return this.#socket.replies.length - this.#readCount
   }
 
+  /** The last reply that has arrived. */
+  get last(): Reply {
+    return this.#socket.replies.at(-1) as Reply
+  }
+
   /** Waits for all replies, and demands that the last of them are these. An error is given as its message. */
   *expect(...wanted: Reply[]): Script {
     const {replies} = this.#socket

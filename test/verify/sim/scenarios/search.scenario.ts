@@ -2,6 +2,8 @@
 import {Route, SETTLE_MS, type Client} from './route.ts'
 import {OPTIONS} from './batches.scenario.ts'
 import {SPREAD, open} from './spread.scenario.ts'
+import {Prng} from '../../../../src/base/prng.ts'
+import {keyOfBucket} from '../../../../src/protocol/migration.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
 
@@ -90,6 +92,43 @@ function* partsAreJoined(stage: Stage): Script {
   yield* client.expect('OK', 0, [])
 }
 
+const WORDS = ['lamp', 'lamps', 'desk', 'red', 'reading', 'green', 'light', 'old']
+const RANKED = ['lamp', 'red | desk green', 'l* ~old', '%lump% -red', 'w* | desk', '@g:{a | b} light']
+
+/** Database 1 is ordinary, and gets the same documents. */
+function* ranksAlike(stage: Stage): Script {
+  const {route, client, bucketOf} = yield* open(stage)
+  const random = new Prng(1)
+  const ordinary = route.connect(route.entry)
+  const {bucketsInPlay} = stage.sim
+  const writes = Array.from({length: 40}, (_, i) => {
+    const own = Array.from({length: 1 + random.below(6)}, () => WORDS[random.below(WORDS.length)]!)
+    const rare = Array.from({length: 8}, (_, j) => `w${(7 * i + j) % 250}`)
+    const key = `k${keyOfBucket(bucketsInPlay[i % bucketsInPlay.length]!)}:${i}`
+    return ['HSET', key, 't', [...own, ...rare].join(' '), 'g', 'abc'[i % 3]!]
+  })
+  ordinary.send('SELECT 1')
+  for (const one of [client, ordinary]) {
+    one.send('FT.CREATE idx SCHEMA t TEXT g TAG', ...writes, 'FT.SEARCH idx * LIMIT 0 0')
+    yield* one.expect([writes.length])
+  }
+  const compare = function* (): Script {
+    for (const query of RANKED)
+      for (const scorer of ['TFIDF', 'BM25STD']) {
+        const request = ['FT.SEARCH', 'idx', query, 'NOCONTENT', 'WITHSCORES', 'SCORER', scorer, 'DIALECT', '2']
+        ordinary.send(request)
+        yield* ordinary.expect()
+        const wanted = ordinary.last
+        yield* client.call(request, wanted)
+        client.send('MULTI', request, 'EXEC')
+        yield* client.expect([wanted])
+      }
+  }
+  yield* compare()
+  stage.move(bucketOf('a'), route.entry)
+  yield* compare()
+}
+
 function* flushThenCreate(client: Client): Script {
   client.send('FLUSHDB', 'FT._LIST', CREATE, 'HSET k t x', COUNT)
   yield* client.expect('OK', [], 'OK', 1, [1])
@@ -124,5 +163,6 @@ export const search: readonly Scenario[] = [
     options: SPREAD,
     script: partsAreJoined,
   },
+  {name: 'a search scores the spread database like an ordinary one', options: SPREAD, script: ranksAlike},
   {name: 'a handover waits for the search index of its target', options: OPTIONS, script: handoverWaits},
 ]

@@ -7,7 +7,9 @@ import {INT32_MAX, type SettingValues} from '../../../../settings/table.ts'
 import {ownZone} from '../../../execution/topology/view.ts'
 import {formatEvents, parseEvents} from '../../../storage/changes/events.ts'
 import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
-import {bytes, flagged, integer, oneOf, parseBytes, setBytes, yesOrNo, type Setting} from './setting-value.ts'
+import {bytes, flagged, integer, notOneOf, oneOf, parseBytes, setBytes, yesOrNo, type Setting} from './setting-value.ts'
+import {DIALECT_MAX} from '../../../../search/match/query-request.ts'
+import {SCORER_NAMES} from '../../../../search/match/scorers.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
 
 const LIMIT_BYTES_MIN = 1024 * 1024
@@ -35,6 +37,16 @@ const PERCENTILES: Setting = {
     if (words.some((word) => Number(word) > 100))
       return 'latency-tracking-info-percentiles parameters should sit between [0.0,100.0]'
     c.engine.stats.latency.percentiles = words.map(Number)
+    return null
+  },
+}
+
+const DEFAULT_SCORER: Setting = {
+  get: (c) => c.engine.search.defaults.scorer,
+  set: (value, c) => {
+    const scorer = SCORER_NAMES.find((name) => name === value.toUpperCase())
+    if (scorer === undefined) return notOneOf(SCORER_NAMES)
+    c.engine.search.defaults.scorer = scorer
     return null
   },
 }
@@ -140,6 +152,8 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'busy-reply-threshold lua-time-limit': integer(scripts, 'busyMs'),
   'script-time-limit': integer(scripts, 'timeLimitMs'),
   'search-timeout': integer((c) => c.engine.search, 'timeoutMs'),
+  'search-default-dialect': integer((c) => c.engine.search.defaults, 'dialect', 1, DIALECT_MAX),
+  'search-default-scorer': DEFAULT_SCORER,
   'hll-sparse-max-bytes': bytes((c) => c.types.strings, 'sparseBytesMax'),
   'list-compress-depth': COMPRESS_DEPTH,
   'protected-mode': yesOrNo((c) => c.engine.restrictions, 'isProtectedMode'),
