@@ -1,6 +1,6 @@
 /**
  * Carries over everything besides keys and functions: users, the old server's restrictions on all clients, the eviction
- * policy and keyspace notifications.
+ * policy, keyspace notifications and the defaults of search.
  */
 import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
@@ -11,6 +11,7 @@ import {isWithin, rulesOf} from '../../redis-files/permissions.ts'
 import {ownSetting} from './access-gains.ts'
 import {printable, type Source} from './source.ts'
 import {ownUsers, usersOf} from './users.ts'
+import {searchDefaults} from './indexes.ts'
 import type {Address} from '../../base/address.ts'
 import type {Target} from './target.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
@@ -55,8 +56,8 @@ export async function carryUsers(
 }
 
 /**
- * Copies the eviction policy and keyspace notifications. Set through the standalone port, they are stored and apply to
- * all nodes. On the cluster port each node has its own. Returns messages for the operator.
+ * Copies the eviction policy, keyspace notifications and the defaults of search. Set through the standalone port, they
+ * are stored and apply to all nodes. On the cluster port each node has its own. Returns messages for the operator.
  */
 export async function carrySettings(target: Target, source: Source, master: Address, isOfCluster: boolean) {
   const policy = (await source.info(master, 'memory')).get('maxmemory_policy')
@@ -75,6 +76,8 @@ export async function carrySettings(target: Target, source: Source, master: Addr
   const own = replyText(await target.link.call(['INFO', 'memory']))
   if (policy && !own?.includes(`maxmemory_policy:${policy}\r`)) await set('maxmemory-policy', policy, shared.length > 0)
   if (events) await set('notify-keyspace-events', events, shared.length > 0 && !isOfCluster)
+  for (const [name, value] of await searchDefaults(source, master))
+    if (value !== (await ownSetting(target, name))) await set(name, value, shared.length > 0)
   return notes
 }
 

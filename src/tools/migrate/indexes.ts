@@ -114,6 +114,26 @@ export async function indexesOfSource(
   return found
 }
 
+/** kv's settings that make a query without options mean what it means on the old server. None if that has no search. */
+export async function searchDefaults(
+  source: Pick<Source, 'send' | 'info' | 'setting'>,
+  master: Address,
+): Promise<[name: string, value: string][]> {
+  if (isError(await source.send(master, ['FT._LIST']))) return []
+  const info = await source.info(master, 'server')
+  // Valkey has only dialect 2.
+  if (info.has('valkey_version')) return [['search-default-dialect', '2']]
+  const isRedis8 = Number.parseInt(info.get('redis_version') ?? '') >= 8
+  const ofModule = await source.send(master, ['FT.CONFIG', 'GET', 'DEFAULT_DIALECT'])
+  const dialect =
+    (await source.setting(master, 'search-default-dialect')) ?? (isList(ofModule) ? wordsOf(ofModule)[1] : null)
+  const scorer = (await source.setting(master, 'search-default-scorer')) ?? (isRedis8 ? 'BM25STD' : 'TFIDF')
+  return [
+    ...(dialect ? [['search-default-dialect', dialect] as [string, string]] : []),
+    ['search-default-scorer', scorer],
+  ]
+}
+
 async function readDatabase(connection: Connection, tag: number, {indexes, problems}: SourceIndexes): Promise<void> {
   for (const name of wordsOf(await connection.call(['FT._LIST']))) {
     const args = definitionOf(await connection.call(['FT.INFO', Buffer.from(name, 'latin1')]))

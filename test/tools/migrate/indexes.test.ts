@@ -7,7 +7,7 @@ import type {Source} from '../../../src/tools/migrate/source.ts'
 import type {Target} from '../../../src/tools/migrate/target.ts'
 import {expect, test} from 'vitest'
 import {parseSchema} from '../../../src/search/schema/parse-schema.ts'
-import {carryIndexes, definitionOf} from '../../../src/tools/migrate/indexes.ts'
+import {carryIndexes, definitionOf, searchDefaults} from '../../../src/tools/migrate/indexes.ts'
 
 const recorded = (command: string, name: string) =>
   casesOf('examples')[0]!.find(({request}) => request[0] === command && request[1] === name)!
@@ -37,4 +37,19 @@ test('kv follows the indexes of the old server, keeps those it has built, and na
   expect(await carry({x: infoOf('h', (text) => text.replace('+GEO', '+GEOSHAPE'))})).toEqual([
     expect.stringMatching(/index x: .*GEOSHAPE/),
   ])
+})
+
+test.each<[string, Record<string, string>, Reply, string]>([
+  ['Redis Stack', {redis_version: '7.4.2'}, [['DEFAULT_DIALECT', '3']], '3 TFIDF'],
+  ['Redis 8', {redis_version: '8.2.0', 'search-default-dialect': '2'}, null, '2 BM25STD'],
+  ['Redis 8 with a scorer', {redis_version: '8.4.0', 'search-default-scorer': 'DISMAX'}, null, 'DISMAX'],
+  ['Valkey', {valkey_version: '9.1.0', redis_version: '7.2.4'}, null, '2'],
+])('kv takes the default dialect and scorer of %s', async (_, facts, ofModule, values) => {
+  const source = {
+    send: async (_to: unknown, [name]: readonly unknown[]) => (name === 'FT._LIST' ? [] : ofModule),
+    info: async () => new Map(Object.entries(facts)),
+    setting: async (_to: unknown, name: string) => facts[name] ?? null,
+  }
+  const settings = await searchDefaults(source, {host: 'old', port: 1})
+  expect(settings.map(([, value]) => value).join(' ')).toBe(values)
 })
