@@ -9,7 +9,6 @@
  * The last two fail with UNWATCHED if the bucket has had another master since the watch began.
  */
 import {parseBuckets} from '../../../../base/bucket-ranges.ts'
-import {LEVEL_10} from '../../../../base/feature-level.ts'
 import {ERR_UNWATCHED, UNDO_STEPS} from '../../../../protocol/undo.ts'
 import {isFlushId} from '../../../../record/flush-mark.ts'
 import {clientText, countText} from '../../../cluster/events/wording.ts'
@@ -79,7 +78,7 @@ function kvundorename(c: Context): void {
 
 const key = (name: string): ArgumentSpec => ({name, type: 'key'})
 const text = (name: string): ArgumentSpec => ({name, type: 'string'})
-const COMMON = {level: LEVEL_10, group: 'server', since: '7.2.4'} as const
+const COMMON = {group: 'server', since: '7.2.4'} as const
 
 export const UNDO_COMMANDS: readonly CommandSpec[] = [
   {
