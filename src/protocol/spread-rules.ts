@@ -9,7 +9,7 @@ export const SPLIT_COMMANDS: ReadonlySet<string> = new Set([
   ...['mget', 'mset', 'del', 'unlink', 'exists', 'touch'],
   ...['json.mget', 'json.mset'],
 ])
-export const INDEX_READS = ['ft.search', 'ft.aggregate', 'ft.info', 'ft.tagvals']
+export const INDEX_READS = ['ft.search', 'ft.aggregate', 'ft.hybrid', 'ft.profile', 'ft.info', 'ft.tagvals']
 /** In a transaction or script, these commands hold all buckets. */
 export const HOLDS_ALL_BUCKETS: ReadonlySet<string> = new Set([
   ...['dbsize', 'keys', 'scan', 'randomkey', 'flushdb', 'flushall'],

@@ -2,6 +2,8 @@
 import {NO_TAG} from '../database-tag.ts'
 import {SPREAD_TAG, isLive, type DatabaseLayout} from '../spread.ts'
 
+export type SynonymGroups = readonly {readonly name: string; readonly words: readonly string[]}[]
+
 export interface StoredIndex {
   /** The token of the FT.CREATE, or a `successorId`. */
   readonly id: string
@@ -11,6 +13,8 @@ export interface StoredIndex {
   readonly tag: number
   /** The arguments of FT.CREATE after the name. */
   readonly args: readonly string[]
+  /** From feature level 10 on. */
+  readonly synonyms?: SynonymGroups
 }
 
 /** The id of an index that continues another: after FT.ALTER, a restore or a migration. */
@@ -25,8 +29,11 @@ export function isCreated({id}: StoredIndex): boolean {
 
 export function isIndexList(value: unknown): value is readonly StoredIndex[] {
   const areTexts = (list: unknown): boolean => Array.isArray(list) && list.every((one) => typeof one === 'string')
+  const isGroup = (one: Partial<SynonymGroups[number]> | null): boolean => [[one?.name], one?.words].every(areTexts)
   const isIndex = (one: Partial<StoredIndex> | null): boolean =>
-    [[one?.id, one?.name], one?.aliases, one?.args].every(areTexts) && Number.isInteger(one?.tag)
+    [[one?.id, one?.name], one?.aliases, one?.args].every(areTexts) &&
+    Number.isInteger(one?.tag) &&
+    (one?.synonyms === undefined || (Array.isArray(one.synonyms) && one.synonyms.every(isGroup)))
   return Array.isArray(value) && value.every(isIndex)
 }
 
@@ -45,6 +52,10 @@ export function hasIndexName({name, aliases}: StoredIndex, wanted: string): bool
 }
 
 /** The commands that create the index on any server. */
-export function commandsOfIndex({name, aliases, args}: StoredIndex): string[][] {
-  return [['FT.CREATE', name, ...args], ...aliases.map((alias) => ['FT.ALIASADD', alias, name])]
+export function commandsOfIndex({name, aliases, args, synonyms = []}: StoredIndex): string[][] {
+  return [
+    ['FT.CREATE', name, ...args],
+    ...aliases.map((alias) => ['FT.ALIASADD', alias, name]),
+    ...synonyms.map((group) => ['FT.SYNUPDATE', name, group.name, ...group.words]),
+  ]
 }

@@ -39,9 +39,10 @@ export const KEY_TABLE = [
 export const WITHOUT_KEYS = [
   'acl asking auth bgrewriteaof bgsave bucketmoved client cluster clusterscan command commandlog config datalog',
   'dbclear dbcount dbflush dbscan dbsearch dbsize dbsizes debug discard dumpbucket echo exec flushall flushdb ft._list',
-  'ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor ft.drop ft.dropindex ft.info',
-  'ft.search ft.tagvals function goodbye hello info keys kvbackup kvbatch kvfollow kvindexes kvlayout kvrestore',
-  'kvspread kvundo lastsave latency listbuckets lolwut module monitor multi pfselftest ping psubscribe psync publish',
-  'pubsub punsubscribe quit randomkey readonly readwrite replconf requestmove reset role save scan script select',
-  'shutdown slowlog subscribe swapdb sync time unsubscribe unwatch wait waitaof',
+  'ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor ft.drop ft.dropindex ft.explain',
+  'ft.explaincli ft.hybrid ft.info ft.profile ft.search ft.syndump ft.synupdate ft.tagvals function goodbye hello info',
+  'keys kvbackup kvbatch kvfollow kvindexes kvlayout kvrestore kvspread kvundo lastsave latency listbuckets lolwut',
+  'module monitor multi pfselftest ping psubscribe psync publish pubsub punsubscribe quit randomkey readonly readwrite',
+  'replconf requestmove reset role save scan script select shutdown slowlog subscribe swapdb sync time unsubscribe',
+  'unwatch wait waitaof',
 ]

@@ -61,6 +61,8 @@ const OPERATORS: Readonly<Record<string, Operator>> = {
 export interface ExpressionScope {
   readonly params: ReadonlyMap<string, string>
   readonly meter: Meter
+  /** True if a missing property is an error outside of `exists`. */
+  readonly needsValues?: true
   /** The place of a property in the row. Throws a SearchError. */
   slotOf(name: string): number
 }
@@ -74,6 +76,7 @@ class Compiler {
   readonly #scanner: Scanner
   readonly #scope: ExpressionScope
   #rowBytes = 0
+  #isInExists = false
 
   constructor(text: string, scope: ExpressionScope) {
     this.#scanner = new Scanner(text, /\s+/y, scope.params)
@@ -120,8 +123,13 @@ class Compiler {
     if (scanner.match(/null\b/iy)) return constant(null)
     if ((found = scanner.match(/(\w+)\s*\(/y))) return this.#call(found[1]!.toLowerCase())
     if ((found = scanner.match(PROPERTY))) {
-      const slot = this.#scope.slotOf(withoutEscapes(found[1]!))
-      return (row) => this.#counted(row[slot]!)
+      const name = withoutEscapes(found[1]!)
+      const slot = this.#scope.slotOf(name)
+      const isNeeded = this.#scope.needsValues && !this.#isInExists
+      return (row) => {
+        if (isNeeded && row[slot] === null) throw new SearchError(`Property \`${excerpt(name)}\` has no value`)
+        return this.#counted(row[slot]!)
+      }
     }
     if ((found = scanner.match(/[-!]/y))) {
       const inner = this.#level(LEVELS.length)
@@ -136,14 +144,19 @@ class Compiler {
   #call(name: string): Expression {
     if (name === 'matched_terms') throw unsupported('the function matched_terms')
     const called = SEARCH_FUNCTIONS.get(name)
-    if (called === undefined) throw new SearchError(`Unknown function name '${excerpt(name)}'`)
+    const arity = name === 'case' ? ([3, 3] as const) : called?.arity
+    if (arity === undefined) throw new SearchError(`Unknown function name '${excerpt(name)}'`)
     const args: Expression[] = []
+    this.#isInExists = name === 'exists'
     if (!this.#scanner.sees(')'))
       do args.push(this.#level(0))
       while (this.#scanner.take(','))
     this.#scanner.expect(')')
-    if (args.length < called.arity[0] || args.length > called.arity[1])
+    this.#isInExists = false
+    if (args.length < arity[0] || args.length > arity[1])
       throw new SearchError(`Invalid arguments for function '${name}'`)
+    // `case` computes only the branch that it takes, because the other may have an error.
+    if (called === undefined) return (row) => args[isTruthy(args[0]!(row)) ? 1 : 2]!(row)
     return (row) => this.#counted(called.call(args.map((arg) => arg(row))))
   }
 

@@ -65,7 +65,7 @@ export class Pipeline {
     if (args.take('SORTBY'))
       return this.#sort.bind(this, args.group(), args.take('MAX') ? args.integer(0, SEARCH_ROWS_MAX) : 0)
     if (args.take('GROUPBY')) return this.#parseGroup(args)
-    if (!args.take('APPLY')) throw args.unknown(LACKING_QUERY_OPTIONS)
+    if (!args.take('APPLY')) throw args.unknown([...LACKING_QUERY_OPTIONS, 'HIGHLIGHT', 'SUMMARIZE'])
     const text = args.text()
     return this.#apply.bind(this, text, args.take('AS') ? args.text() : text)
   }

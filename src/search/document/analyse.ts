@@ -1,11 +1,13 @@
 /** Turns the indexed values of a document into terms, numbers and vectors. */
 import {SCANNED_BYTES, type Meter, type Work} from '../../json/meter.ts'
 import {excerpt} from '../arguments.ts'
-import {STEMMED_BYTES_MIN, STEM_MARK, endOfWord, foldCase, stemOf, trimBlanks, withoutEscapes} from '../text/words.ts'
+import {STEMMED_BYTES_MIN, STEM_MARK, foldCase, trimBlanks, withoutEscapes} from '../text/words.ts'
 import {parseDouble, parsePoint} from '../value.ts'
 import {packVector, vectorProblem} from '../vector/elements.ts'
-import {Failure, type FieldValues} from './extract.ts'
+import {Failure, languageOf, type FieldValues} from './extract.ts'
+import {WordReader} from '../text/word-reader.ts'
 import type {Field, Schema} from '../schema/schema.ts'
+import type {Language} from '../text/languages.ts'
 
 /** A term is the two bytes of its field's number, and then a word or tag. */
 export const TERM_HEAD_BYTES = 2
@@ -57,6 +59,7 @@ export class Analysis {
 
   /** Returns null if all values are valid. */
   *run(all: FieldValues): Work<Failure | null> {
+    const language = languageOf(this.#schema, all[this.#schema.fields.length]?.[0])
     for (const field of this.#schema.fields) {
       const {number, type, flags} = field
       const values = all[number]
@@ -65,7 +68,8 @@ export class Analysis {
         if (this.#meter.spend(WORD_COST + value.length / SCANNED_BYTES)) yield this.#meter.take()
         if (type === 'TEXT' || type === 'TAG') {
           if (flags.has('SORTABLE')) this.sortTexts[number] ??= flags.has('UNF') ? value : foldCase(value)
-          if (!flags.has('NOINDEX')) yield* type === 'TEXT' ? this.#addText(field, value) : this.#addTags(field, value)
+          if (!flags.has('NOINDEX'))
+            yield* type === 'TEXT' ? this.#addText(field, value, language) : this.#addTags(field, value)
           if (type === 'TEXT' && values!.length > 1) this.#position += VALUE_GAP - 1
           continue
         }
@@ -76,20 +80,20 @@ export class Analysis {
     return null
   }
 
-  *#addText(field: Field, text: string): Work {
+  *#addText(field: Field, text: string, language: Language): Work {
     const meter = this.#meter
     const stems = !field.flags.has('NOSTEM')
     if (text === '' && field.flags.has('INDEXEMPTY')) this.#addWord(field, '')
-    for (let from = 0, to; from < text.length; from = to + 1) {
-      to = endOfWord(text, from)
-      if (meter.spend(to > from ? WORD_COST : 1 / SCANNED_BYTES)) yield meter.take()
+    for (const reader = new WordReader(text, language); reader.next();) {
+      const {from, to} = reader
+      if (meter.spend(to > from ? language.wordCost : 1 / SCANNED_BYTES)) yield meter.take()
       if (to === from) continue
       const word = foldCase(withoutEscapes(text.slice(from, to)))
       if (this.#schema.stopWords.has(word)) continue
       this.#position++
       this.length += field.weight
       this.#addWord(field, word)
-      const stem = stems && word.length >= STEMMED_BYTES_MIN ? stemOf(word) : word
+      const stem = stems && word.length >= STEMMED_BYTES_MIN ? language.stemOf(word) : word
       if (stem !== word) this.#addWord(field, STEM_MARK + stem)
     }
   }

@@ -7,10 +7,14 @@ import {JsonText, type Kind} from '../../json/text/json-text.ts'
 import {JsonError} from '../../json/tokens.ts'
 import {SearchError} from '../arguments.ts'
 import {identityOf, type Value} from '../value.ts'
-import {stringOfNode, type Content, type HashContent} from './content.ts'
+import {loadValue, stringOfNode, type Content, type HashContent} from './content.ts'
+import {languageNamed, type Language} from '../text/languages.ts'
 import type {Field, FieldType, Schema} from '../schema/schema.ts'
 
-/** For each field its values as text, or null if the document lacks it. A vector of a JSON document is JSON text. */
+/**
+ * For each field its values as text, or null if the document lacks it. A vector of a JSON document is JSON text. With
+ * LANGUAGE_FIELD, one more entry has the name of the document's language.
+ */
 export type FieldValues = readonly (readonly string[] | null)[]
 
 /** Why a document is left out of the index. */
@@ -44,8 +48,30 @@ const VALUE_COST = 0.2
 const DIGEST_DIGITS = 13
 const DIGESTED_VALUES = 1000
 
-export function* extractValues(schema: Schema, content: Content): Work<FieldValues | Failure> {
-  if (!(content instanceof JsonText)) return hashValues(schema, content)
+/** Null if the index's FILTER leaves the document out. */
+export function* extractValues(
+  schema: Schema,
+  key: string,
+  content: Content,
+  meter: Meter,
+): Work<FieldValues | Failure | null> {
+  let language = null
+  try {
+    if (schema.filter?.accepts(key, content, meter) === false) return null
+    if (schema.languageField) language = languageOf(schema, loadValue(content, schema.languageField))
+  } catch (error) {
+    return failureOf(schema.fields[0]!, error)
+  }
+  const values = content instanceof JsonText ? yield* documentValues(schema, content) : hashValues(schema, content)
+  return language === null || values instanceof Failure ? values : [...values, [language.name]]
+}
+
+/** `named`: the document's value of LANGUAGE_FIELD. As in Redis, an unknown language counts as the index's. */
+export function languageOf({language}: Schema, named: Value = null): Language {
+  return (typeof named === 'string' ? languageNamed(named) : undefined) ?? language
+}
+
+function* documentValues(schema: Schema, content: JsonText): Work<FieldValues | Failure> {
   const {meter} = content
   const values = finishWithin(jsonValues(schema, content), meter, IN_PLACE_COST_MAX)
   if (values !== null) return values

@@ -8,6 +8,7 @@ import {Nearest} from './nearest.ts'
 import {Probe} from './probe.ts'
 import {Scoring} from './scoring.ts'
 import type {Knn, NearQuery, ParsedQuery, VectorClause} from '../query/query.ts'
+import type {Row} from '../aggregate/stages.ts'
 import type {Field, Locator} from '../schema/schema.ts'
 import type {IndexSegment} from '../index/segment.ts'
 import type {Ranking} from './ranking.ts'
@@ -26,12 +27,23 @@ export class Finder {
   readonly #ranking: Ranking | null
   readonly #matchers = new Map<IndexSegment, Matcher>()
   readonly #probes = new Map<VectorClause, Probe>()
+  #findsBest = false
 
   /** Without a ranking every score is 0. */
   constructor(view: IndexView, query: ParsedQuery, ranking: Ranking | null) {
     this.#view = view
     this.#query = query
     this.#ranking = ranking
+  }
+
+  /** This view's part of the ranking's next round. */
+  static *statistics(view: IndexView, ranking: Ranking): Work<Row[]> {
+    if (!ranking.hasCounts) return yield* ranking.count(view)
+    const finder = new Finder(view, {filter: ranking.query, knn: null, ranges: []}, ranking)
+    let best = 0
+    finder.#findsBest = true
+    yield* finder.each(({score}) => void (best = Math.max(best, score)))
+    return [[best]]
   }
 
   /** Visits the hits, and returns their number. Throws a SearchError. */
@@ -42,6 +54,8 @@ export class Finder {
     const nearest = knn && new Nearest(view, knn)
     let total = 0
     view.requireWhole()
+    while (visit && !this.#findsBest && this.#ranking?.formula.isRelative && !this.#ranking.isKnown)
+      this.#ranking.take([yield* Finder.statistics(view, this.#ranking)])
     for (const {segment, live} of view.segments) {
       const matcher = this.#matcherOf(segment)
       const bitmap = yield* matcher.match(filter, live)
@@ -79,7 +93,7 @@ export class Finder {
   /** A ranking without statistics gets those of this view, which then has the whole index. */
   *#scores(matcher: Matcher, rows: readonly number[], floor: number): Work<Float64Array> {
     const ranking = this.#ranking!
-    if (!ranking.isKnown) ranking.take([yield* ranking.count(this.#view, this.#matcherOf)])
+    if (!ranking.hasCounts) ranking.take([yield* ranking.count(this.#view, this.#matcherOf)])
     return yield* new Scoring(this.#view, ranking).scores(this.#query.filter, matcher, rows, floor)
   }
 

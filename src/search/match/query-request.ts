@@ -3,10 +3,12 @@ import {SEARCH_FIELDS_MAX, SEARCH_ROWS_MAX} from '../../constants.ts'
 import {SearchError, excerpt, type Arguments} from '../arguments.ts'
 import {parseQuery, parseSlop, type QueryOptions} from '../query/parse-query.ts'
 import {ANYWHERE, type Knn, type NearQuery, type ParsedQuery, type Query} from '../query/query.ts'
-import {jsonPathOf, requireEnglish} from '../schema/parse-schema.ts'
+import {jsonPathOf} from '../schema/parse-schema.ts'
 import {SCORERS, SCORER_NAMES, type Formula, type ScorerName} from './scorers.ts'
+import {requireLanguage, type Language} from '../text/languages.ts'
 import type {Hit} from '../index/index-view.ts'
 import type {Schema} from '../schema/schema.ts'
+import type {Synonyms} from '../text/synonyms.ts'
 import type {Value} from '../value.ts'
 import type {Finder} from './finder.ts'
 
@@ -25,19 +27,18 @@ export interface QueryDefaults {
   scorer: ScorerName
 }
 
+/** What the meaning of a query depends on, apart from its arguments. */
+export interface QuerySetting extends Readonly<QueryDefaults> {
+  readonly schema: Schema
+  readonly synonyms: Synonyms
+}
+
 /** As in Redis Stack 7.4. */
 export const USUAL_DEFAULTS: Readonly<QueryDefaults> = {dialect: 1, scorer: 'TFIDF'}
 export const DIALECT_MAX = 4
 
-export const LACKING_QUERY_OPTIONS = [
-  'HIGHLIGHT',
-  'SUMMARIZE',
-  'EXPANDER',
-  'PAYLOAD',
-  'WITHPAYLOADS',
-  'EXPLAINSCORE',
-  'FORMAT',
-]
+export const LACKING_QUERY_OPTIONS = ['PAYLOAD', 'WITHPAYLOADS', 'EXPLAINSCORE', 'FORMAT']
+const TANH_FACTOR_MAX = 10_000
 
 export class QueryRequest implements QueryOptions {
   readonly schema: Schema
@@ -45,10 +46,11 @@ export class QueryRequest implements QueryOptions {
   dialect: number
   slop = Infinity
   isInOrder = false
-  isVerbatim = false
+  usesStems = true
+  synonyms: Synonyms | null
+  language: Language
   keepsStopWords = false
   inFields: string[] | null = null
-  formula: Formula
   /** Null: the node's setting. */
   timeoutMs: number | null = null
   /** Conditions from options, beside the query's text. */
@@ -56,12 +58,21 @@ export class QueryRequest implements QueryOptions {
   /** The vector clauses, by the names of their distances. `parse` fills it. */
   readonly distances = new Map<string, Knn | NearQuery>()
   readonly #text: string
+  #scorer: ScorerName
+  #tanhFactor: number | null = null
 
-  constructor(schema: Schema, text: string, {dialect, scorer}: QueryDefaults) {
+  constructor({schema, synonyms, dialect, scorer}: QuerySetting, text: string) {
     this.dialect = dialect
-    this.formula = SCORERS[scorer]
+    this.#scorer = scorer
+    this.synonyms = synonyms
+    this.language = schema.language
     this.schema = schema
     this.#text = text
+  }
+
+  get formula(): Formula {
+    const formula: Formula = SCORERS[this.#scorer]
+    return formula.tanhFactor && this.#tanhFactor ? {...formula, tanhFactor: this.#tanhFactor} : formula
   }
 
   /** From dialect 3 on, a JSON path returns all its matches. */
@@ -73,17 +84,24 @@ export class QueryRequest implements QueryOptions {
   takeOption(args: Arguments): boolean {
     if (args.take('DIALECT')) this.dialect = args.integer(1, DIALECT_MAX)
     else if (args.take('PARAMS')) this.#takeParams(args.group())
-    else if (args.take('VERBATIM')) this.isVerbatim = true
+    else if (args.take('VERBATIM')) this.#expandBy(null)
+    else if (args.take('EXPANDER')) this.#expandBy(args.oneOf(['DEFAULT', 'SBSTEM', 'SYNONYM']))
     else if (args.take('NOSTOPWORDS')) this.keepsStopWords = true
     else if (args.take('INORDER')) this.isInOrder = true
     else if (args.take('SLOP')) this.slop = parseSlop(args)
     else if (args.take('TIMEOUT')) this.timeoutMs = args.integer()
-    else if (args.take('LANGUAGE')) requireEnglish(args)
-    else if (args.take('SCORER')) this.formula = SCORERS[args.oneOf(SCORER_NAMES)]
+    else if (args.take('LANGUAGE')) this.language = requireLanguage(args.text())
+    else if (args.take('SCORER')) this.#scorer = args.oneOf(SCORER_NAMES)
+    else if (args.take('BM25STD_TANH_FACTOR')) this.#tanhFactor = args.integer(1, TANH_FACTOR_MAX)
     else if (args.take('INFIELDS')) this.inFields = args.list()
     else if (args.take('INKEYS')) this.filters.push({kind: 'keys', keys: new Set(args.list())})
     else return args.take('WITHCOUNT') || args.take('WITHOUTCOUNT')
     return true
+  }
+
+  #expandBy(expander: string | null): void {
+    if (expander === null || expander === 'SYNONYM') this.usesStems = false
+    if (expander === null || expander === 'SBSTEM') this.synonyms = null
   }
 
   #takeParams(args: Arguments): void {

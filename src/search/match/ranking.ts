@@ -1,24 +1,22 @@
 /**
  * The statistics by which a query's words are weighed. They describe the whole index, so a score does not depend on
  * where its key is. If several masters have the index, each counts its own buckets in a first round, and gets the sums
- * with the search.
+ * with the search. A relative score needs one more round between them, which finds the best score.
  */
 import {assert} from '../../base/assert.ts'
 import {TERM_HEAD_BYTES, termOf} from '../document/analyse.ts'
 import {Subset, countRows} from '../index/bitmap.ts'
 import {NOT_FOUND} from '../index/name-table.ts'
 import {Matcher} from './matcher.ts'
+import {clausesOf, type Clause, type PatternQuery, type Query} from '../query/query.ts'
 import type {Work} from '../../json/meter.ts'
 import type {Row} from '../aggregate/stages.ts'
 import type {IndexView, SegmentView} from '../index/index-view.ts'
 import type {IndexSegment} from '../index/segment.ts'
-import type {PatternQuery, Query} from '../query/query.ts'
 import type {Formula} from './scorers.ts'
 
-/** One word in several fields, or a pattern. */
-export type Clause = readonly string[] | PatternQuery
-/** A clause's number, one of its pattern's words or null for the whole clause, and the documents that have it. */
-type Count = [clause: number, word: string | null, documents: number]
+/** A clause's name, one of its pattern's words or null for the whole clause, and the documents that have it. */
+type Count = [clause: string, word: string | null, documents: number]
 
 /** A pattern that stands for more words than this counts as one word. */
 const EXPANDED_MAX = 200
@@ -26,16 +24,32 @@ const EXPANDED_MAX = 200
 const WORD_BYTES_MAX = 64
 
 export class Ranking {
+  readonly query: Query
   readonly formula: Formula
-  /** False until `take` has been called. */
-  isKnown = false
-  readonly #clauses = new Map<Clause, Map<string | null, number>>()
+  /** The statistics of each round so far. */
+  readonly rounds: Row[][] = []
+  /** Words are named by their terms, because another node may split the query into other words. */
+  readonly #names = new Map<Clause, string>()
+  readonly #counts = new Map<string, Map<string | null, number>>()
   #documents = 0
   #words = 0
+  #best = 0
 
   constructor(query: Query, formula: Formula) {
+    this.query = query
     this.formula = formula
-    for (const clause of clausesOf(query)) this.#clauses.set(clause, new Map())
+    let patternCount = 0
+    for (const clause of clausesOf(query))
+      this.#names.set(clause, 'pattern' in clause ? `${patternCount++}` : `=${clause.join(' ')}`)
+  }
+
+  get hasCounts(): boolean {
+    return this.rounds.length > 0
+  }
+
+  /** True if no round is left. */
+  get isKnown(): boolean {
+    return this.rounds.length > Number(this.formula.isRelative === true)
   }
 
   /** Counts the documents of the view's buckets. The first row has their number and their words. */
@@ -45,29 +59,42 @@ export class Ranking {
   ): Work<Row[]> {
     const rows: Row[] = [view.index.totalsOf(view.source.mask)]
     const countIn = (idsOf: (segment: IndexSegment) => Work<number[]>): Work<number> => countDocuments(view, idsOf)
-    for (const [number, clause] of [...this.#clauses.keys()].entries()) {
+    for (const [name, clause] of new Map([...this.#names].map(([one, own]) => [own, one]))) {
       if (!('pattern' in clause)) {
-        rows.push([number, null, yield* countIn((segment) => idsOfTerms(segment, clause, view))])
+        rows.push([name, null, yield* countIn((segment) => idsOfTerms(segment, clause, view))])
         continue
       }
-      rows.push([number, null, yield* countIn((segment) => matcherOf(segment).expand(clause))])
+      rows.push([name, null, yield* countIn((segment) => matcherOf(segment).expand(clause))])
       const counts = yield* countWords(view, clause, matcherOf)
-      for (const [word, count] of counts) rows.push([number, word, count])
+      for (const [word, count] of counts) rows.push([name, word, count])
     }
     return rows
   }
 
-  /** Takes the results of `count` for buckets that together are the whole index, or the result of `sums`. */
+  /** Takes one round: the statistics of buckets that together are the whole index, or another node's round. */
   take(parts: readonly (readonly Row[])[]): void {
-    const clauses = [...this.#clauses.values()]
     assert(!this.isKnown, 'no bucket is counted twice')
+    if (this.hasCounts) {
+      this.#best = Math.max(...parts.map(([row]) => row![0] as number))
+      return void this.rounds.push([[this.#best]])
+    }
     for (const [totals, ...counts] of parts) {
       this.#documents += totals![0] as number
       this.#words += totals![1] as number
-      for (const [number, word, count] of counts as Count[])
-        clauses[number]!.set(word, (clauses[number]!.get(word) ?? 0) + count)
+      for (const [name, word, count] of counts as Count[]) {
+        const own = this.#counts.getOrInsert(name, new Map())
+        own.set(word, (own.get(word) ?? 0) + count)
+      }
     }
-    this.isKnown = true
+    const sums = [...this.#counts].flatMap(([name, own]) => [...own].map((one): Count => [name, ...one]))
+    this.rounds.push([[this.#documents, this.#words], ...sums])
+  }
+
+  /** A document that was written after the rounds may beat the best score. */
+  scaled(scores: Float64Array): Float64Array {
+    const {tanhFactor} = this.formula
+    if (tanhFactor !== undefined) return scores.map((score) => Math.tanh(score / tanhFactor))
+    return this.#best > 0 ? scores.map((score) => Math.min(1, score / this.#best)) : scores
   }
 
   /** The mean number of words in a document. */
@@ -75,31 +102,23 @@ export class Ranking {
     return this.#words / Math.max(1, this.#documents)
   }
 
-  get sums(): Row[] {
-    const counts = [...this.#clauses.values()].flatMap((own, number) => [...own].map((one): Count => [number, ...one]))
-    return [[this.#documents, this.#words], ...counts]
-  }
-
   isOneWord(pattern: PatternQuery): boolean {
-    return this.#clauses.get(pattern)!.size > 1 + EXPANDED_MAX
+    return this.#countsOf(pattern)!.size > 1 + EXPANDED_MAX
   }
 
   /** A document that was written after the count may have a word that no other had. */
   rarityOf(clause: Clause, word: string | null = null): number {
-    const count = Math.max(1, this.#clauses.get(clause)!.get(word?.slice(0, WORD_BYTES_MAX) ?? null) ?? 0)
+    const count = Math.max(1, this.#countsOf(clause)?.get(word?.slice(0, WORD_BYTES_MAX) ?? null) ?? 0)
     return this.formula.rarity(count, Math.max(count, this.#documents))
+  }
+
+  #countsOf(clause: Clause): ReadonlyMap<string | null, number> | undefined {
+    return this.#counts.get(this.#names.get(clause)!)
   }
 }
 
 function noProbe(): never {
   throw new Error('a pattern needs no vector')
-}
-
-function clausesOf(query: Query): readonly Clause[] {
-  if (query.kind === 'terms') return query.forms
-  if (query.kind === 'pattern') return [query]
-  if ('children' in query) return query.children.flatMap(clausesOf)
-  return 'child' in query && query.kind !== 'not' ? clausesOf(query.child) : []
 }
 
 function* idsOfTerms({postings}: IndexSegment, terms: readonly string[], {meter}: IndexView): Work<number[]> {

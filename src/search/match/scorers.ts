@@ -16,10 +16,19 @@ export interface Formula {
   readonly hasPenalty?: true
   /** A union scores as its best part, and not as their sum. */
   readonly takesBest?: true
+  /** The score is divided by the best one of the query. */
+  readonly isRelative?: true
+  /** The score is divided by this, and then brought below 1 by tanh. */
+  readonly tanhFactor?: number
 }
 
 const [K1, B] = [1.2, 0.5]
 const wholeLog: Formula['rarity'] = (count, total) => Math.floor(Math.log2(1 + (total + 1) / count))
+const BM25STD: Formula = {
+  rarity: (count, total) => Math.log(1 + (total - count + 0.5) / (count + 0.5)),
+  ofTerm: (frequency, {length, meanLength}) =>
+    (frequency * (K1 + 1)) / (frequency + K1 * (1 - B + (B * length) / (meanLength || 1))),
+}
 
 export const SCORERS = {
   TFIDF: {rarity: wholeLog, ofTerm: (frequency, {topFrequency}) => frequency / topFrequency, hasPenalty: true},
@@ -29,11 +38,9 @@ export const SCORERS = {
     ofTerm: (frequency, {meanLength}) => frequency / (frequency + K1 * (1 - B + B * meanLength)),
     hasPenalty: true,
   },
-  BM25STD: {
-    rarity: (count, total) => Math.log(1 + (total - count + 0.5) / (count + 0.5)),
-    ofTerm: (frequency, {length, meanLength}) =>
-      (frequency * (K1 + 1)) / (frequency + K1 * (1 - B + (B * length) / (meanLength || 1))),
-  },
+  BM25STD,
+  'BM25STD.NORM': {...BM25STD, isRelative: true},
+  'BM25STD.TANH': {...BM25STD, tanhFactor: 4},
   DISMAX: {rarity: () => 1, ofTerm: (frequency) => frequency, takesBest: true},
   DOCSCORE: {rarity: () => 1, ofTerm: null},
 } satisfies Record<string, Formula>

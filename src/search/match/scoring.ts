@@ -44,7 +44,7 @@ export class Scoring {
     for (const row of rows) addRow(within, row)
     yield* this.#add(query, {matcher, rows, frequencies: new Float64Array(rows.length)}, within, score, scores)
     const parts = this.#formula.hasPenalty && 'children' in query ? query.children.filter(hasWords) : []
-    if (parts.length < 2) return scores
+    if (parts.length < 2) return this.#ranking.scaled(scores)
     const best = new Subset(within)
     rows.forEach((row, place) => scores[place]! >= floor && best.add(row))
     if (best.bitmap)

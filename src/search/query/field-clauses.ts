@@ -138,17 +138,26 @@ export function parseKnn(scanner: Scanner, {byName}: Schema): Knn {
 }
 
 export function takeVectorOption(args: Arguments, clause: VectorClause): boolean {
-  if (args.take('AS') || args.take('YIELD_DISTANCE_AS')) clause.alias = args.text()
-  else if (VECTOR_HINTS.some((hint) => args.take(hint))) args.number(0, Infinity)
-  else return false
+  if (!args.take('AS') && !args.take('YIELD_DISTANCE_AS')) return takeVectorHint(args)
+  clause.alias = args.text()
   return true
+}
+
+export function takeVectorHint(args: Arguments): boolean {
+  const isHint = VECTOR_HINTS.some((hint) => args.take(hint))
+  if (isHint) args.number(0, Infinity)
+  return isHint
 }
 
 function vectorClause(scanner: Scanner, field: Field | undefined, blob: string): VectorClause {
   if (!field?.vector) throw scanner.error('expected a VECTOR field of the index')
   if (!blob.startsWith('$')) throw scanner.error('expected the vector as a $parameter')
-  const vector = scanner.resolve(blob)
-  const problem = vectorProblem(field.vector, vector)
+  return vectorClauseOf(field, scanner.resolve(blob))
+}
+
+/** `field` is a VECTOR field. */
+export function vectorClauseOf(field: Field, vector: string): VectorClause {
+  const problem = vectorProblem(field.vector!, vector)
   if (problem !== null) throw new SearchError(`Error parsing vector similarity query: query vector ${problem}`)
   return {field, vector, alias: null}
 }

@@ -9,7 +9,7 @@
 import {Arguments, SearchError, excerpt, unsupported} from '../arguments.ts'
 import {missingTerm, termOf} from '../document/analyse.ts'
 import {affixPattern, fuzzyPattern, wildcardPattern, type WordPattern} from '../text/word-patterns.ts'
-import {STEM_MARK, foldCase, stemOf, withoutEscapes} from '../text/words.ts'
+import {STEM_MARK, foldCase, withoutEscapes} from '../text/words.ts'
 import {
   isSearchable,
   needsIndexEmpty,
@@ -22,12 +22,18 @@ import {
 } from './field-clauses.ts'
 import {ALL_DOCUMENTS, NO_DOCUMENT, type NearQuery, type ParsedQuery, type Proximity, type Query} from './query.ts'
 import {Scanner} from './scanner.ts'
+import {ENGLISH, type Language} from '../text/languages.ts'
+import {wordsOf} from '../text/word-reader.ts'
 import type {Field, Schema} from '../schema/schema.ts'
+import type {Synonyms} from '../text/synonyms.ts'
 
 export interface QueryOptions extends Proximity {
   readonly dialect: number
   readonly params: ReadonlyMap<string, string>
-  readonly isVerbatim: boolean
+  readonly usesStems: boolean
+  /** Null: the query uses none. */
+  readonly synonyms: Synonyms | null
+  readonly language: Language
   readonly keepsStopWords: boolean
   /** The text fields for words that name none. Null: all. */
   readonly inFields: readonly string[] | null
@@ -54,6 +60,7 @@ const SIGN = /~|-(?!\d)/y
 const WORDS_OF_PHRASE = new RegExp(`${LETTER}+`, 'g')
 /** Limits the number of words times the fields that they search, so that parsing never takes long. */
 const TERMS_MAX = 50_000
+const SPLIT_BYTES_MAX = 32 * 1024
 
 type Scope = readonly Field[]
 
@@ -69,6 +76,7 @@ class QueryParser {
   readonly #isOld: boolean
   readonly #ranges: NearQuery[] = []
   #termCount = 0
+  #splitBytes = 0
   #unknownParam: string | null = null
 
   constructor(text: string, schema: Schema, options: QueryOptions) {
@@ -184,9 +192,14 @@ class QueryParser {
       return of(fuzzyPattern(foldCase(scanner.resolveText(found[2]!)), found[1]!.length))
     if ((found = scanner.match(PHRASE))) return this.#phrase(found[1] ?? found[2]!, scope)
     if ((found = scanner.match(WORD))) {
-      const word = foldCase(this.#resolveWord(found[2]!))
-      if (!found[1] && !found[3]) return this.#word(word, scope, !this.#options.isVerbatim)
-      return of(withoutStems(affixPattern(word, found[1] === '*', found[3] === '*')))
+      const words = this.#split(foldCase(this.#resolveWord(found[2]!)))
+      const [opensFirst, opensLast] = [found[1] === '*', found[3] === '*']
+      const parts = words.map((word, i) => {
+        const [isOpenBefore, isOpenAfter] = [opensFirst && i === 0, opensLast && i === words.length - 1]
+        if (!isOpenBefore && !isOpenAfter) return this.#word(word, scope, true)
+        return of(withoutStems(affixPattern(word, isOpenBefore, isOpenAfter)))
+      })
+      return allOf(parts, this.#options)
     }
     if (scanner.take('*')) return ALL_DOCUMENTS
     throw scanner.error()
@@ -202,18 +215,37 @@ class QueryParser {
     if (text === '' && !scope.some(({flags}) => flags.has('INDEXEMPTY'))) throw needsIndexEmpty()
     const words = text === '' ? [''] : (text.match(WORDS_OF_PHRASE) ?? [])
     return allOf(
-      words.map((word) => this.#word(foldCase(withoutEscapes(word)), scope, false)),
+      words
+        .flatMap((word) => this.#split(foldCase(withoutEscapes(word))))
+        .map((word) => this.#word(word, scope, false)),
       {slop: 0, isInOrder: true},
     )
   }
 
-  #word(word: string, scope: Scope, stems: boolean): Query | null {
-    if (!this.#options.keepsStopWords && this.#schema.stopWords.has(word)) return null
-    if ((this.#termCount += scope.length) > TERMS_MAX) throw this.#scanner.error('too many words for so many fields')
-    const stem = stems && scope.some(({flags}) => !flags.has('NOSTEM')) ? stemOf(word) : null
-    const words = stem === null ? [word] : [...new Set([word, STEM_MARK + stem, stem])]
-    const forms = words.map((form) => scope.map(({number}) => termOf(number, form)))
-    return {kind: 'terms', isText: true, forms}
+  /** Splits a word as the language splits documents. Its ASCII punctuation was escaped, and so separates nothing. */
+  #split(word: string): string[] {
+    const {language} = this.#options
+    if (language === ENGLISH || !/[\x80-\xff]/.test(word)) return [word]
+    if ((this.#splitBytes += word.length) > SPLIT_BYTES_MAX) throw this.#scanner.error('too many words')
+    return wordsOf(word.replace(/[^\w\x80-\xff]/g, '\\$&'), language).map(withoutEscapes)
+  }
+
+  #word(word: string, scope: Scope, expands: boolean): Query | null {
+    const {keepsStopWords, usesStems, synonyms, language} = this.#options
+    if (!keepsStopWords && this.#schema.stopWords.has(word)) return null
+    const stems = expands && usesStems && scope.some(({flags}) => !flags.has('NOSTEM'))
+    const stem = stems ? language.stemOf(word) : null
+    const groups = (expands && synonyms?.get(word)) || []
+    const wordCount = groups.reduce((sum, {words}) => sum + words.length, 1)
+    if ((this.#termCount += scope.length * wordCount) > TERMS_MAX)
+      throw this.#scanner.error('too many words for so many fields')
+    const own = stem === null ? [word] : [...new Set([word, STEM_MARK + stem, stem])]
+    const termsOf = (form: string): string[] => scope.map(({number}) => termOf(number, form))
+    return {
+      kind: 'terms',
+      isText: true,
+      forms: [...own.map(termsOf), ...groups.map(({words}) => words.flatMap(termsOf))],
+    }
   }
 }
 

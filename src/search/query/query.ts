@@ -19,7 +19,7 @@ export type Query =
 export interface TermQuery {
   readonly kind: 'terms'
   readonly isText: boolean
-  /** The word and its stems. Each of them is a list of terms, one for each field. */
+  /** The word, its stems and its synonyms. Each of them is a list of terms, one for each field. */
   readonly forms: readonly (readonly string[])[]
 }
 
@@ -99,4 +99,15 @@ export function hasWords(query: Query): boolean {
 export function isRanked(query: Query): boolean {
   if ('children' in query) return query.children.some(isRanked)
   return query.kind === 'optional' || query.kind === 'weight' || hasWords(query)
+}
+
+/** One word in several fields, a word's synonyms, or a pattern. */
+export type Clause = readonly string[] | PatternQuery
+
+/** The clauses that count for a document, so none that is negated. */
+export function clausesOf(query: Query): readonly Clause[] {
+  if (query.kind === 'terms') return query.forms
+  if (query.kind === 'pattern') return [query]
+  if ('children' in query) return query.children.flatMap(clausesOf)
+  return 'child' in query && query.kind !== 'not' ? clausesOf(query.child) : []
 }

@@ -11,13 +11,16 @@ import {
   type Field,
   type FieldFlag,
   type FieldType,
+  type Locator,
   type Schema,
   type VectorOptions,
 } from './schema.ts'
+import {ENGLISH, requireLanguage} from '../text/languages.ts'
+import {compileFilter} from '../document/filter.ts'
 import type {Path} from '../../json/path/path.ts'
 
 const HINTS = ['NOOFFSETS', 'NOHL', 'NOFIELDS', 'NOFREQS', 'MAXTEXTFIELDS']
-const LACKING_OPTIONS = ['FILTER', 'LANGUAGE_FIELD', 'SCORE_FIELD', 'PAYLOAD_FIELD', 'TEMPORARY', 'INDEXALL']
+const LACKING_OPTIONS = ['SCORE_FIELD', 'PAYLOAD_FIELD', 'TEMPORARY', 'INDEXALL']
 const COMMON_FLAGS: readonly FieldFlag[] = ['SORTABLE', 'UNF', 'NOINDEX', 'INDEXMISSING']
 const FLAGS_OF: Record<FieldType, readonly FieldFlag[]> = {
   TEXT: [...COMMON_FLAGS, 'NOSTEM', 'WITHSUFFIXTRIE', 'INDEXEMPTY'],
@@ -32,7 +35,7 @@ const WEIGHT_MAX = 1e9
 /** Throws a SearchError. */
 export function parseSchema(words: readonly string[]): Schema {
   const args = new Arguments(words, 'FT.CREATE')
-  const options = parseOptions(args)
+  const {filterText, languageText, ...options} = parseOptions(args)
   const byName = new Map<string, Field>()
   if (args.isDone) throw new SearchError('Fields arguments are missing')
   while (!args.isDone) {
@@ -41,14 +44,28 @@ export function parseSchema(words: readonly string[]): Schema {
     if (byName.has(field.name)) throw new SearchError(`Duplicate field in schema - ${excerpt(field.name)}`)
     byName.set(field.name, field)
   }
-  return {...options, byName, fields: [...byName.values()]}
+  return {
+    ...options,
+    byName,
+    fields: [...byName.values()],
+    filter: filterText === null ? null : compileFilter(filterText, {byName, keyType: options.keyType}),
+    languageField: languageText === null ? null : locatorOf(languageText, 'LANGUAGE_FIELD', options.keyType === 'JSON'),
+  }
 }
 
-function parseOptions(args: Arguments): Omit<Schema, 'fields' | 'byName'> {
+type Options = Omit<Schema, 'fields' | 'byName' | 'filter' | 'languageField'> & {
+  readonly filterText: string | null
+  readonly languageText: string | null
+}
+
+function parseOptions(args: Arguments): Options {
   let keyType: Schema['keyType'] = 'HASH'
   let prefixes: string[] = []
   let stopWords = STOP_WORDS
   let score = 1
+  let language = ENGLISH
+  let filterText = null
+  let languageText = null
   let skipsOlderKeys = false
   const hints: string[] = []
   while (!args.take('SCHEMA')) {
@@ -57,16 +74,15 @@ function parseOptions(args: Arguments): Omit<Schema, 'fields' | 'byName'> {
     else if (args.take('PREFIX')) prefixes = args.list()
     else if (args.take('STOPWORDS')) stopWords = new Set(args.list().map(foldCase))
     else if (args.take('SCORE')) score = args.number(0, 1)
-    else if (args.take('LANGUAGE')) requireEnglish(args)
+    else if (args.take('LANGUAGE')) language = requireLanguage(args.text())
+    else if (args.take('LANGUAGE_FIELD')) languageText = args.text()
+    else if (args.take('FILTER')) filterText = args.text()
     else if (HINTS.includes(args.ahead)) hints.push(args.oneOf(HINTS))
     else if (args.take('SKIPINITIALSCAN')) skipsOlderKeys = true
     else throw args.unknown(LACKING_OPTIONS)
   }
-  return {keyType, prefixes: prefixes.length === 0 ? [''] : prefixes, stopWords, score, hints, skipsOlderKeys}
-}
-
-export function requireEnglish(args: Arguments): void {
-  if (!args.take('ENGLISH')) throw unsupported(`LANGUAGE ${args.text()}`)
+  if (prefixes.length === 0) prefixes = ['']
+  return {keyType, prefixes, stopWords, score, hints, skipsOlderKeys, language, languageText, filterText}
 }
 
 function parseField(args: Arguments, number: number, isJson: boolean): Field {
@@ -90,10 +106,14 @@ function parseField(args: Arguments, number: number, isJson: boolean): Field {
   if (separator.length > 1)
     throw new SearchError(`Tag separator must be a single character. Got \`${excerpt(separator)}\``)
   if (flags.has('SORTABLE') && (isJson || type === 'NUMERIC' || flags.has('CASESENSITIVE'))) flags.add('UNF')
+  return {number, ...locatorOf(identifier, name, isJson), name, type, flags, weight, separator, vector}
+}
+
+function locatorOf(identifier: string, name: string, isJson: boolean): Locator {
   const path = isJson ? jsonPathOf(identifier) : null
   if (isJson && path === null)
     throw new SearchError(`Invalid JSONPath '${excerpt(identifier)}' in attribute '${excerpt(name)}'`)
-  return {number, identifier, path, name, type, flags, weight, separator, vector}
+  return {identifier, path}
 }
 
 /** Null if the text is no path. Unlike the JSON commands, search reads `$name` as `$.name`. */

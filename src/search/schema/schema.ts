@@ -1,5 +1,8 @@
 /** The definition of an index, as given to FT.CREATE. */
+import type {Meter} from '../../json/meter.ts'
 import type {Path} from '../../json/path/path.ts'
+import type {Content} from '../document/content.ts'
+import type {Language} from '../text/languages.ts'
 
 export const FIELD_TYPES = ['TEXT', 'TAG', 'NUMERIC', 'GEO', 'VECTOR'] as const
 export type FieldType = (typeof FIELD_TYPES)[number]
@@ -53,10 +56,21 @@ export interface Field extends Locator {
   readonly vector: VectorOptions | null
 }
 
+export interface DocumentFilter {
+  readonly text: string
+  /** Throws a JsonError or SearchError if kv cannot read a value. */
+  accepts(key: string, content: Content, meter: Meter): boolean
+}
+
 export interface Schema {
   readonly keyType: 'HASH' | 'JSON'
   readonly prefixes: readonly string[]
+  readonly filter: DocumentFilter | null
   readonly stopWords: ReadonlySet<string>
+  /** Of queries and documents that name none. */
+  readonly language: Language
+  /** Where a document names its language. */
+  readonly languageField: Locator | null
   /** The score of every document, from 0 to 1. */
   readonly score: number
   /** Options that only save memory in Redis. They have no effect here, but FT.INFO lists them. */

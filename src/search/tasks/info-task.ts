@@ -3,6 +3,8 @@ import {SEARCH_CURSORS_MAX} from '../../constants.ts'
 import {FIELD_FLAGS, type Field, type Schema} from '../schema/schema.ts'
 import {STOP_WORDS} from '../text/words.ts'
 import {totalOf, type Part, type Task} from './task.ts'
+import {real, writeEntry, type Entry} from './entries.ts'
+import {ENGLISH} from '../text/languages.ts'
 import type {Work} from '../../json/meter.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {IndexView} from '../index/index-view.ts'
@@ -21,13 +23,6 @@ const COUNTS = ['bytes', 'vectorBytes', 'terms', 'records', 'vectors', 'waiting'
 type Counts = Record<(typeof COUNTS)[number], number>
 type FailureRow = [field: number, count: number, message: string, key: string]
 
-/** A value of the reply. A number is written as an integer, and a function is called to write its own value. */
-type Entry = string | number | ((out: ReplyWriter) => void) | readonly Entry[] | {readonly [name: string]: Entry}
-
-const real =
-  (value: number): Entry =>
-  (out) =>
-    out.double(value)
 const megabytes = (bytes: number): Entry => real(bytes / 2 ** 20)
 const zeros = (names: string, zero = real(0)): Record<string, Entry> =>
   Object.fromEntries(names.split(' ').map((name) => [name, zero]))
@@ -85,7 +80,14 @@ function describe(schema: Schema, facts: IndexFacts, parts: readonly Part[]): En
   return {
     index_name: facts.name,
     index_options: schema.hints,
-    index_definition: {key_type: schema.keyType, prefixes: schema.prefixes, default_score: real(schema.score)},
+    index_definition: {
+      key_type: schema.keyType,
+      prefixes: schema.prefixes,
+      ...(schema.filter && {filter: schema.filter.text}),
+      ...(schema.language !== ENGLISH && {default_language: schema.language.name}),
+      ...(schema.languageField && {language_field: schema.languageField.identifier}),
+      default_score: real(schema.score),
+    },
     attributes: schema.fields.map((field) => (out: ReplyWriter) => writeField(out, field)),
     ...sizesOf(totalOf(parts), counts),
     hash_indexing_failures: errors['indexing failures']!,
@@ -154,23 +156,4 @@ function writeField(out: ReplyWriter, {identifier, name, type, weight, separator
   }
   const shown = FIELD_FLAGS.filter((flag) => flags.has(flag))
   writeEntry(out, out.proto === 3 ? {...pairs, flags: shown} : [...Object.entries<Entry>(pairs).flat(), ...shown])
-}
-
-/** Redis sends names as simple strings, which cannot hold a line break. */
-export function writeName(out: ReplyWriter, name: string): void {
-  if (/[\r\n]/.test(name)) out.bulkLatin1(name)
-  else out.simple(name)
-}
-
-function writeEntry(out: ReplyWriter, entry: Entry): void {
-  if (typeof entry === 'string') return writeName(out, entry)
-  if (typeof entry === 'number') return out.integer(entry)
-  if (typeof entry === 'function') return entry(out)
-  const children = Object.entries(entry)
-  if (Array.isArray(entry)) out.array(children.length)
-  else out.map(children.length)
-  for (const [name, child] of children) {
-    if (!Array.isArray(entry)) out.simple(name)
-    writeEntry(out, child)
-  }
 }

@@ -50,10 +50,3 @@ export function* writeResults(
   out.integer(total)
   emptyList('warning')
 }
-
-/** Adds those pairs of a whole document whose names are not there yet. */
-export function withDocument(pairs: Value[], document: readonly Value[]): Value[] {
-  const names = new Set(pairs.filter((_, i) => i % 2 === 0))
-  for (let i = 0; i < document.length; i += 2) if (!names.has(document[i]!)) pairs.push(document[i]!, document[i + 1]!)
-  return pairs
-}

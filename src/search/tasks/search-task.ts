@@ -13,19 +13,22 @@ import {
   parseNamedFields,
   type Loader,
   type NamedField,
-  type QueryDefaults,
+  type QuerySetting,
 } from '../match/query-request.ts'
 import {circleOf, rangeOf} from '../query/field-clauses.ts'
 import {isRanked, type ParsedQuery, type Query} from '../query/query.ts'
 import {Top, firstOf} from '../top.ts'
 import {compareValues, sizeOfValue, type Value} from '../value.ts'
-import {fieldsPart, withDocument, writeResults, type ResultPart} from './results-reply.ts'
-import {rowsOfParts, totalOf, writeValue, type Part, type Task} from './task.ts'
+import {fieldsPart, writeResults, type ResultPart} from './results-reply.ts'
+import {rowsOfParts, totalOf, writeValue, type Part, type QueryTask} from './task.ts'
 import {Ranking} from '../match/ranking.ts'
+import {withDocument} from '../aggregate/rows.ts'
+import {Marking} from '../match/marking.ts'
+import {languageOf} from '../document/extract.ts'
 import type {Meter, Work} from '../../json/meter.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Hit, IndexView} from '../index/index-view.ts'
-import type {Schema} from '../schema/schema.ts'
+import type {Field} from '../schema/schema.ts'
 
 /** The slots of a row after the hidden ones (aggregate/stages.ts). */
 const [KEY, SORT_VALUE, SCORE, FIELDS] = [1, 2, 3, 4]
@@ -40,31 +43,36 @@ interface FieldLoader {
   readonly isDistance: boolean
 }
 
-export class SearchTask implements Task {
+export class SearchTask implements QueryTask {
+  readonly query: ParsedQuery
   readonly ranking: Ranking | null
   readonly #request: QueryRequest
   readonly #meter: Meter
-  readonly #query: ParsedQuery
   #limit = {offset: 0, count: 10}
   #sort: {readonly name: string; readonly direction: number} | null = null
   /** Null: the whole document. */
   #returned: readonly NamedField[] | null = null
+  #marking: Marking | null = null
   #hasContent = true
   #hasScores = false
   #hasSortKeys = false
 
   /** `words` begin with the query. Throws a SearchError. */
-  constructor(schema: Schema, words: readonly string[], meter: Meter, defaults: QueryDefaults) {
+  constructor(setting: QuerySetting, words: readonly string[], meter: Meter) {
+    const {schema} = setting
     const args = new Arguments(words, 'FT.SEARCH')
     this.#meter = meter
-    this.#request = new QueryRequest(schema, args.text(), defaults)
+    this.#request = new QueryRequest(setting, args.text())
     while (!args.isDone) if (!this.#request.takeOption(args)) this.#takeOption(args)
-    this.#query = this.#request.parse()
-    this.ranking = this.#isByScore || this.#hasScores ? new Ranking(this.#query.filter, this.#request.formula) : null
+    this.query = this.#request.parse()
+    this.ranking = this.#isByScore || this.#hasScores ? new Ranking(this.query.filter, this.#request.formula) : null
     this.#hasContent &&= this.#returned?.length !== 0
     const name = this.#sort?.name
     if (name !== undefined && !schema.byName.has(name) && !this.#request.distances.has(name))
       throw new SearchError(`Property \`${excerpt(name)}\` not loaded nor in schema`)
+    this.#marking?.follow(this.query.filter)
+    if (this.#marking && schema.keyType === 'JSON' && (this.#returned === null || this.#request.wantsAll))
+      throw new SearchError('HIGHLIGHT and SUMMARIZE of a JSON document need RETURN with its fields, in dialect 1 or 2')
   }
 
   #takeOption(args: Arguments): void {
@@ -81,6 +89,7 @@ export class SearchTask implements Task {
     else if (args.take('WITHSORTKEYS')) this.#hasSortKeys = true
     else if (args.take('FILTER')) filters.push(valid(rangeOf(schema.byName.get(args.text()), args.text(), args.text())))
     else if (args.take('GEOFILTER')) filters.push(valid(circleOf(schema.byName.get(args.text()), args.list(4))))
+    else if (Marking.OPTIONS.includes(args.ahead)) (this.#marking ??= new Marking(schema, this.#meter)).takeOption(args)
     else throw args.unknown(LACKING_QUERY_OPTIONS)
   }
 
@@ -90,12 +99,12 @@ export class SearchTask implements Task {
 
   /** The nearest k of a KNN query are known only once all parts have arrived, so any other order must wait. */
   get #sortsLater(): boolean {
-    const {knn} = this.#query
+    const {knn} = this.query
     return knn !== null && this.#sort !== null && (this.#sort.name !== knn.alias || this.#sort.direction < 0)
   }
 
   get #isByScore(): boolean {
-    const {filter, knn} = this.#query
+    const {filter, knn} = this.query
     return this.#sort === null && knn === null && (this.#hasScores || isRanked(filter))
   }
 
@@ -103,7 +112,7 @@ export class SearchTask implements Task {
     const {offset, count} = this.#limit
     const direction = this.#sort?.direction ?? 1
     const isByScore = this.#isByScore
-    const finder = new Finder(view, this.#query, this.ranking)
+    const finder = new Finder(view, this.query, this.ranking)
     const sortValueOf = this.#sortLoader(isByScore)
     const top = new Top<Hit>(
       this.#sortsLater ? Infinity : offset + count,
@@ -159,13 +168,37 @@ export class SearchTask implements Task {
       if (value !== null) pairs.push(name, typeof value === 'number' && !isDistance ? String(value) : value)
       if (this.#meter.spend(0)) yield this.#meter.take()
     }
-    return this.#returned ? pairs : withDocument(pairs, finder.loadAll(hit, this.#request.wantsAll))
+    if (!this.#returned) withDocument(pairs, finder.loadAll(hit, this.#request.wantsAll))
+    if (this.#marking) yield* this.#mark(pairs, finder, hit, this.#marking)
+    return pairs
+  }
+
+  *#mark(pairs: Value[], finder: Finder, hit: Hit, marking: Marking): Work {
+    const {schema} = this.#request
+    const language = languageOf(schema, schema.languageField && finder.load(hit, schema.languageField, false))
+    const size = new ResultSize()
+    for (let i = 0; i < pairs.length; i += 2) {
+      const [field, text] = [this.#fieldShownAs(pairs[i] as string), pairs[i + 1]]
+      if (field && marking.covers(field) && typeof text === 'string')
+        size.add(sizeOfValue((pairs[i + 1] = yield* marking.mark(text, field, language))))
+      if (this.#meter.spend(schema.fields.length / 100)) yield this.#meter.take()
+    }
+  }
+
+  /** A whole hash has the names of its own fields. */
+  #fieldShownAs(name: string): Field | undefined {
+    const {byName, fields} = this.#request.schema
+    const source = this.#returned?.find((one) => (one.alias ?? one.source) === name)?.source
+    return (
+      (source === undefined ? undefined : byName.get(source)) ??
+      fields.find((one) => one.identifier === (source ?? name))
+    )
   }
 
   *answer(parts: readonly Part[], out: ReplyWriter): Work {
     const meter = this.#meter
     const {offset, count} = this.#limit
-    const k = this.#query.knn?.k ?? Infinity
+    const k = this.query.knn?.k ?? Infinity
     let rows = rowsOfParts(parts)
     if (parts.length > 1) {
       if (rows.length > k) rows = yield* firstOf(rows, k, rowOrder([]), meter)

@@ -10,6 +10,7 @@ import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Row} from '../aggregate/stages.ts'
 import type {IndexView} from '../index/index-view.ts'
 import type {Ranking} from '../match/ranking.ts'
+import type {ParsedQuery} from '../query/query.ts'
 
 export interface Part {
   /** How many documents or rows the master has found, of which `rows` may be only the first. */
@@ -31,7 +32,18 @@ export interface Task {
   answer(parts: readonly Part[], out: ReplyWriter): Work
 }
 
+export interface QueryTask extends Task {
+  readonly query: ParsedQuery
+  readonly ranking: Ranking | null
+}
+
+const COST_PER_MS = 1000
 const [STAR, DOLLAR, PLUS, RETURN] = [42, 36, 43, 13]
+
+/** The CPU time that kv estimates for a cost. */
+export function milliseconds(cost: number): number {
+  return cost / COST_PER_MS
+}
 
 export function totalOf(parts: readonly Part[]): number {
   return parts.reduce((sum, {total}) => sum + total, 0)

@@ -4,6 +4,8 @@ import {SearchError} from '../arguments.ts'
 import {CHARACTER} from './words.ts'
 
 export interface WordPattern {
+  /** As FT.EXPLAIN shows it. */
+  readonly text: string
   /** Every match begins with these bytes. */
   readonly prefix: string
   /** The cost of `matches` for each byte of a word. */
@@ -18,8 +20,13 @@ const WILDCARD_WORD_BYTES_MAX = 16 * 1024
 const OWN_CHARACTERS_MAX = 127
 
 export function affixPattern(part: string, isOpenBefore: boolean, isOpenAfter: boolean): WordPattern {
-  if (!isOpenBefore) return {prefix: part, byteCost: 0, matches: () => true}
-  return {prefix: '', byteCost: BYTE_COST, matches: (word) => (isOpenAfter ? word.includes(part) : word.endsWith(part))}
+  if (!isOpenBefore) return {text: `PREFIX{${part}*}`, prefix: part, byteCost: 0, matches: () => true}
+  return {
+    text: isOpenAfter ? `INFIX{*${part}*}` : `SUFFIX{*${part}}`,
+    prefix: '',
+    byteCost: BYTE_COST,
+    matches: (word) => (isOpenAfter ? word.includes(part) : word.endsWith(part)),
+  }
 }
 
 export function wildcardPattern(pattern: string): WordPattern {
@@ -30,6 +37,7 @@ export function wildcardPattern(pattern: string): WordPattern {
     'latin1',
   )
   return {
+    text: `WILDCARD{${pattern}}`,
     prefix: /^[^*?\\]*/.exec(pattern)![0],
     byteCost: BYTE_COST * pattern.length,
     matches: (word) => word.length <= WILDCARD_WORD_BYTES_MAX && matchesGlob(glob, Buffer.from(narrow(word), 'latin1')),
@@ -42,7 +50,7 @@ export function fuzzyPattern(word: string, editsMax: number): WordPattern {
   const wanted = narrow(word)
   const edits = new Int32Array(wanted.length + 1)
   const matches = (other: string): boolean => isWithinEdits(wanted, narrow(other), editsMax, edits)
-  return {prefix: '', byteCost: (BYTE_COST * word.length) / 2, matches}
+  return {text: `FUZZY{${word}}`, prefix: '', byteCost: (BYTE_COST * word.length) / 2, matches}
 }
 
 /**

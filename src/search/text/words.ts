@@ -1,5 +1,4 @@
 /** Turns text into the words that an index holds. Documents and queries use the same rules. */
-import {stem} from 'porter2'
 
 export const STOP_WORDS: ReadonlySet<string> = new Set(
   [
@@ -11,7 +10,6 @@ export const STOP_WORDS: ReadonlySet<string> = new Set(
 /** A word is indexed a second time as this mark and its stem, if they differ. */
 export const STEM_MARK = '+'
 export const STEMMED_BYTES_MIN = 4
-const STEMMED_BYTES_MAX = 64
 /** A character of UTF-8, or any other byte. */
 export const CHARACTER = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^]/g
 const BACKSLASH = 92
@@ -34,7 +32,7 @@ export function withoutEscapes(text: string): string {
 }
 
 /** Decodes UTF-8. */
-function charactersOf(bytes: string): string {
+export function charactersOf(bytes: string): string {
   return /[\x80-\xff]/.test(bytes) ? Buffer.from(bytes, 'latin1').toString() : bytes
 }
 
@@ -54,10 +52,6 @@ function lower(text: string): string {
 
 export function foldCase(bytes: string): string {
   return changeCase(bytes, lower)
-}
-
-export function stemOf(word: string): string {
-  return word.length > STEMMED_BYTES_MAX ? word : stem(word)
 }
 
 /** `String.trim` would also take the byte 0xa0, with which many UTF-8 characters end. */

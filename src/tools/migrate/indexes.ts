@@ -13,7 +13,7 @@ import {SearchError} from '../../search/arguments.ts'
 import {parseSchema} from '../../search/schema/parse-schema.ts'
 import {FIELD_FLAGS} from '../../search/schema/schema.ts'
 import type {Address} from '../../base/address.ts'
-import type {StoredIndex} from '../../base/search/stored-index.ts'
+import type {StoredIndex, SynonymGroups} from '../../base/search/stored-index.ts'
 
 /** Each of these entries of FT.INFO becomes an option of FT.CREATE, unless it has the value that means "none". */
 const OPTIONS = [
@@ -134,12 +134,21 @@ export async function searchDefaults(
   ]
 }
 
+/** The groups in a reply to FT.SYNDUMP, which Valkey does not have. */
+function groupsOf(reply: Reply): SynonymGroups {
+  const groups = new Map<string, string[]>()
+  for (const [word, names] of replyEntries(reply) ?? [])
+    for (const name of wordsOf(names)) groups.getOrInsert(name, []).push(...wordsOf(word))
+  return [...groups].map(([name, words]) => ({name, words}))
+}
+
 async function readDatabase(connection: Connection, tag: number, {indexes, problems}: SourceIndexes): Promise<void> {
   for (const name of wordsOf(await connection.call(['FT._LIST']))) {
     const args = definitionOf(await connection.call(['FT.INFO', Buffer.from(name, 'latin1')]))
     try {
       parseSchema(args)
-      indexes.push({id: '', name, aliases: [], tag, args})
+      const synonyms = groupsOf(await connection.send(['FT.SYNDUMP', Buffer.from(name, 'latin1')]))
+      indexes.push({id: '', name, aliases: [], tag, args, ...(synonyms.length > 0 && {synonyms})})
     } catch (error) {
       if (!(error instanceof SearchError)) throw error
       problems.push(printable(`kv cannot take the search index ${name}: ${error.message}.`))

@@ -2,7 +2,7 @@
 import sys
 
 from redisvl.index import SearchIndex
-from redisvl.query import CountQuery, FilterQuery, RangeQuery, TextQuery, VectorQuery
+from redisvl.query import CountQuery, FilterQuery, HybridQuery, RangeQuery, TextQuery, VectorQuery
 from redisvl.query.filter import Geo, GeoRadius, Num, Tag, Text
 from redisvl.redis.utils import array_to_buffer
 
@@ -35,6 +35,9 @@ for storage, algorithm in [("hash", "hnsw"), ("json", "flat")]:
     assert numbers(FilterQuery((Text("text") % "eng*") | near, ["numeric"], sort_by="numeric")) == [3, 5]
     words = TextQuery("an engineer", "text", filter_expression=Tag("tag") == "team-1", return_fields=["numeric"], stopwords=None)
     assert numbers(words) == [3]
+    for method, wanted in [(None, [3, 0, 1]), ("RRF", [3, 0, 1]), ("LINEAR", [0, 3, 1])]:
+        options = {"combination_method": method, "linear_alpha": 0.2, "num_results": 3, "stopwords": None}
+        assert numbers(HybridQuery("engineer", "text", [0, 0], "v", return_fields=["numeric"], **options)) == wanted
     assert index.query(CountQuery("*")) == index.info()["num_docs"] == 6
     assert SearchIndex.from_existing(storage, redis_url=sys.argv[1]).schema.fields["v"].attrs.dims == 2
     assert index.clear() == 6

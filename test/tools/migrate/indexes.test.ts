@@ -24,14 +24,17 @@ test('kv follows the indexes of the old server, keeps those it has built, and na
     refresh: async () => ({}),
     link: {call: async (args: string[]) => kv.run(...args)},
   } as unknown as Target
-  const carry = (infos: Record<string, Reply>): Promise<string[]> => {
+  const carry = (infos: Record<string, Reply>, dump: Reply = []): Promise<string[]> => {
     const call = async ([, name]: Buffer[]) => (name ? infos[name.toString()] : Object.keys(infos))
-    const source = {send: async () => [], info: async () => new Map(), open: async () => ({call, close() {}})}
+    const send = async () => dump
+    const source = {send: async () => [], info: async () => new Map(), open: async () => ({call, send, close() {}})}
     return carryIndexes(target, source as unknown as Source, {host: '127.0.0.1', port: 1}, 16)
   }
   await carry({h: infoOf('h'), d: infoOf('d')})
   const [built] = kv.engine.search.indexes.all
-  await carry({h: infoOf('h')})
+  const dump = ['boy', ['a'], 'child', ['a', 'b']]
+  await carry({h: infoOf('h')}, dump)
+  expect(kv.connectTo(0).run('FT.SYNDUMP', 'h')).toEqual(dump)
   expect(kv.connectTo(0).run('FT._LIST')).toEqual(['h'])
   expect(kv.engine.search.indexes.all[0]).toBe(built)
   expect(await carry({x: infoOf('h', (text) => text.replace('+GEO', '+GEOSHAPE'))})).toEqual([

@@ -5,7 +5,7 @@ import {decodeCatalog} from '../../../record/catalog.ts'
 import {indexTagOf, ownerOfIndex, successorId, type StoredIndex} from '../../../base/search/stored-index.ts'
 import {Arguments, SearchError} from '../../../search/arguments.ts'
 import {parseSchema} from '../../../search/schema/parse-schema.ts'
-import {writeName} from '../../../search/tasks/info-task.ts'
+import {writeName} from '../../../search/tasks/entries.ts'
 import {requireAllKeys} from '../../execution/admission/guard.ts'
 import {changeCatalog, newToken} from '../../execution/cluster-wide/catalog-change.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
@@ -13,7 +13,14 @@ import {Refusal} from '../../execution/script/shebang.ts'
 import {clientText} from '../../cluster/events/wording.ts'
 import {reportDrop, type Dropped} from '../../execution/cluster-wide/flush-events.ts'
 import {deleteTask} from './delete-task.ts'
-import {indexNamed, mayUseIndex, ownerOfSession, requireIndexAccess, searchHandler} from './index-access.ts'
+import {
+  indexNamed,
+  mayUseIndex,
+  ownerOfSession,
+  requireIndexAccess,
+  searchHandler,
+  requireLevel10,
+} from './index-access.ts'
 import {
   indexDropper,
   indexPlan,
@@ -22,6 +29,9 @@ import {
   type IndexEdit,
 } from '../../execution/cluster-wide/index-catalog.ts'
 import {runTask, startSearchJob} from './queries.ts'
+import {ENGLISH} from '../../../search/text/languages.ts'
+import {withSynonyms} from '../../../search/text/synonyms.ts'
+import {foldCase} from '../../../search/text/words.ts'
 import type {Schema} from '../../../search/schema/schema.ts'
 import type {Catalog} from '../../cluster/map/catalog.ts'
 import type {Answer} from '../../execution/waiting/waits.ts'
@@ -48,10 +58,13 @@ function replacing(
   return all.flatMap((one) => (one.id === id ? next(one) : one))
 }
 
-function checkedSchema(args: readonly string[]): Schema {
+function checkedSchema(c: Context, args: readonly string[]): Schema {
   if (args.join().length > DEFINITION_BYTES_MAX)
     throw new SearchError(`The definition of an index may have at most ${DEFINITION_BYTES_MAX / 1024} KB`)
-  return parseSchema(args)
+  const schema = parseSchema(args)
+  if (schema.filter) requireLevel10(c.engine, 'FILTER')
+  if (schema.language !== ENGLISH || schema.languageField) requireLevel10(c.engine, 'A language other than English')
+  return schema
 }
 
 function create(c: Context, [name, ...args]: string[]): void {
@@ -60,7 +73,7 @@ function create(c: Context, [name, ...args]: string[]): void {
   const isTaken = (catalog: Catalog): boolean =>
     storedNamed(catalog, ownerOfIndex(catalog.spread, {tag}), name!) !== undefined
   if (!isTaken(c.engine.scripting.catalog)) {
-    const schema = checkedSchema(args)
+    const schema = checkedSchema(c, args)
     requireIndexAccess(c, schema)
     if (schema.skipsOlderKeys) throw new SearchError(ERR_SKIPS_SCAN)
   }
@@ -76,7 +89,7 @@ function alter(c: Context, [name, ...words]: string[]): void {
   if (options.take('SKIPINITIALSCAN')) throw new SearchError(ERR_SKIPS_SCAN)
   if (!options.take('SCHEMA') || !options.take('ADD')) throw new SearchError('ALTER must be followed by SCHEMA ADD')
   const args = [...stored.args, ...words.slice(2)]
-  checkedSchema(args)
+  checkedSchema(c, args)
   change(c, ({indexes}, token) => replacing(indexes, stored, (old) => ({...old, id: successorId(token), args})))
 }
 
@@ -135,6 +148,17 @@ function setAlias(c: Context, alias: string, name: string | null, mayExist: bool
   })
 }
 
+function updateSynonyms(c: Context, [name, group, ...words]: string[]): void {
+  const {stored} = indexNamed(c, name!, 'Unknown index name')
+  requireLevel10(c.engine, 'FT.SYNUPDATE')
+  if (new Arguments(words, 'FT.SYNUPDATE').take('SKIPINITIALSCAN'))
+    throw new SearchError('kv does not support SKIPINITIALSCAN: synonyms apply to all documents at once. Leave it out')
+  const folded = words.map(foldCase)
+  change(c, ({indexes}) =>
+    replacing(indexes, stored, (old) => ({...old, synonyms: withSynonyms(old.synonyms, group!, folded)})),
+  )
+}
+
 function list(c: Context): void {
   const owner = ownerOfSession(c.engine, c.session)
   const shown = c.engine.search.indexes.all.filter(
@@ -158,11 +182,16 @@ function kvindexes(c: Context, [mode]: string[]): void {
   if (!requireAllKeys(c)) return
   if (!offered) return c.fail(ERR_SYNTAX)
   if (wantedMode === 'CHECK') return compareIndexes(c, offered)
-  for (const {args} of offered) checkedSchema(args)
+  for (const {args} of offered) checkedSchema(c, args)
+  if (offered.some(({synonyms}) => synonyms)) requireLevel10(c.engine, 'A synonym')
   const textOf = ({name, tag, args}: StoredIndex): string => JSON.stringify([name, tag, args])
-  const wanted = new Set(offered.map(textOf))
+  const wanted = new Map(offered.map((one) => [textOf(one), one]))
   change(c, ({indexes, spread}, token) => {
-    const kept = indexes.filter((one) => !replaces || one.tag === NO_TAG || wanted.has(textOf(one)))
+    const kept = indexes.flatMap((one) => {
+      const same = wanted.get(textOf(one))
+      if (replaces && same?.synonyms) return {...one, synonyms: same.synonyms}
+      return !replaces || one.tag === NO_TAG || same ? one : []
+    })
     return [...kept, ...indexesToAdd({indexes: kept, spread}, offered, token)]
   })
 }
@@ -183,6 +212,7 @@ export const DEFINITION_HANDLERS = {
   'ft.aliasadd': searchHandler((c, [alias, name]) => setAlias(c, alias!, name!, false)),
   'ft.aliasupdate': searchHandler((c, [alias, name]) => setAlias(c, alias!, name!, true)),
   'ft.aliasdel': searchHandler((c, [alias]) => setAlias(c, alias!, null, true)),
+  'ft.synupdate': searchHandler(updateSynonyms),
   'ft._list': searchHandler(list),
   kvindexes: searchHandler(kvindexes),
 }

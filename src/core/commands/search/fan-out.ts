@@ -4,8 +4,8 @@
  *
  *   DBSEARCH index-id buckets command argument ...   ->   [[total, buckets left], row ...]
  *
- * A search that scores takes two rounds (search/match/ranking.ts). STATISTICS comes before the command in the first,
- * and RANKED with the sums in the second.
+ * A search that scores first needs rounds for its statistics (search/match/ranking.ts). In those, STATISTICS comes
+ * before the command, and in the last round RANKED. Both are followed by the results of the rounds so far.
  */
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
@@ -17,6 +17,7 @@ import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
 import {searchErrorText} from './index-access.ts'
 import {withTimeout, type Reading} from './read-here.ts'
 import {LEVEL_10} from '../../../base/feature-level.ts'
+import {Finder} from '../../../search/match/finder.ts'
 import type {Meter, Work} from '../../../json/meter.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Row} from '../../../search/aggregate/stages.ts'
@@ -30,42 +31,55 @@ const RETRY_MS = 10
 const STATISTICS = 'statistics'
 const RANKED = 'ranked'
 
-/**
- * `words`: the command's name in lower case, and its arguments after the index. Throws a SearchError or QuerySpoiled.
- */
+/** `words`: as tasks.ts takes them. Throws a SearchError or QuerySpoiled. */
 export function* searchMasters(reading: Reading, words: readonly string[]): Steps<Part[]> {
   const own = withDefaults(reading, words)
-  if (!needsStatistics(reading)) return yield* askMasters(reading, own)
-  return yield* askMasters(reading, ranked(reading, yield* askMasters(reading, [STATISTICS, ...own]), own))
+  const ranking = sharedRanking(reading)
+  for (;;) {
+    const parts = yield* askMasters(reading, wordsOfRound(ranking, own))
+    if (!takesRound(ranking, parts)) return parts
+  }
 }
 
 /** Masters do not use their own settings, which may differ while a change spreads. The client's options win. */
 function withDefaults({engine}: Pick<Reading, 'engine'>, words: readonly string[]): readonly string[] {
   const {dialect, scorer} = engine.search.defaults
+  if (words[0] === 'ft.profile') return [words[0], ...withDefaults({engine}, words.slice(1))]
   const isQuery = words[0] === 'ft.search' || words[0] === 'ft.aggregate'
   return isQuery ? words.toSpliced(2, 0, 'DIALECT', `${dialect}`, 'SCORER', scorer) : words
 }
 
-/** The master of an ordinary database has its whole index. */
-function needsStatistics({engine, upkeep, task}: Omit<Reading, 'job' | 'mayWait'>): boolean {
-  return Boolean(task.ranking) && upkeep.keys.onlyBucket < 0 && (engine.cluster?.map.level ?? 0) >= LEVEL_10
+/** Null if each master ranks by itself. The master of an ordinary database has its whole index. */
+function sharedRanking({engine, upkeep, task}: Omit<Reading, 'job' | 'mayWait'>): Ranking | null {
+  return upkeep.keys.onlyBucket < 0 && (engine.cluster?.map.level ?? 0) >= LEVEL_10 ? (task.ranking ?? null) : null
 }
 
-function ranked({task: {ranking}}: Pick<Reading, 'task'>, counts: readonly Part[], words: readonly string[]): string[] {
-  ranking!.take(counts.map(({rows}) => rows))
-  return [RANKED, JSON.stringify(ranking!.sums), ...words]
+function wordsOfRound(ranking: Ranking | null, words: readonly string[]): readonly string[] {
+  return ranking ? [ranking.isKnown ? RANKED : STATISTICS, JSON.stringify(ranking.rounds), ...words] : words
+}
+
+/** False if the parts are those of the last round. */
+function takesRound(ranking: Ranking | null, parts: readonly Part[]): boolean {
+  if (ranking === null || ranking.isKnown) return false
+  ranking.take(parts.map(({rows}) => rows))
+  return true
 }
 
 /** The task for the words of a DBSEARCH. `taskOf` gives that of a client's command. */
 export function taskOfMaster(words: readonly string[], taskOf: (words: readonly string[]) => Task): Task {
-  const task = taskOf(words.slice(words[0] === STATISTICS ? 1 : words[0] === RANKED ? 2 : 0))
-  if (words[0] === RANKED) task.ranking!.take([JSON.parse(words[1]!) as Row[]])
-  if (words[0] !== STATISTICS) return task
-  return {timeoutMs: task.timeoutMs, collect: (view) => countPart(task.ranking!, view), answer: task.answer.bind(task)}
+  if (words[0] !== STATISTICS && words[0] !== RANKED) return taskOf(words)
+  const task = taskOf(words.slice(2))
+  for (const rows of JSON.parse(words[1]!) as Row[][]) task.ranking!.take([rows])
+  if (words[0] === RANKED) return task
+  return {
+    timeoutMs: task.timeoutMs,
+    collect: (view) => statisticsPart(view, task.ranking!),
+    answer: task.answer.bind(task),
+  }
 }
 
-function* countPart(ranking: Ranking, view: IndexView): Work<Part> {
-  return {total: 0, rows: yield* ranking.count(view)}
+function* statisticsPart(view: IndexView, ranking: Ranking): Work<Part> {
+  return {total: 0, rows: yield* Finder.statistics(view, ranking)}
 }
 
 function* askMasters(reading: Reading, words: readonly string[]): Steps<Part[]> {
@@ -125,7 +139,8 @@ export function heldQuery(reading: Omit<Reading, 'job' | 'mayWait'>, words: read
   const {engine, upkeep, task, meter} = reading
   const {shares} = engine.search
   const own = withDefaults(reading, words)
-  const round = (asked: readonly string[], isLast: boolean): HeldQuery => ({
+  const ranking = sharedRanking(reading)
+  const round = (asked = wordsOfRound(ranking, own)): HeldQuery => ({
     requests: shares.byMaster(shares.rangesOf(upkeep), engine.cluster?.map).map(({first, ranges}) => ({
       bucket: first,
       words: ['DBSEARCH', upkeep.id, ranges, ...asked].map((word) => Buffer.from(word, 'latin1')),
@@ -138,7 +153,7 @@ export function heldQuery(reading: Omit<Reading, 'job' | 'mayWait'>, words: read
           if (part?.left !== '') return 'too early'
           parts.push(part)
         }
-        if (!isLast) return round(ranked(reading, parts, own), true)
+        if (takesRound(ranking, parts)) return round()
         yield* withTimeout(reading, task.answer(parts, out))
       } catch (error) {
         out.clear()
@@ -147,7 +162,7 @@ export function heldQuery(reading: Omit<Reading, 'job' | 'mayWait'>, words: read
       return null
     },
   })
-  return needsStatistics(reading) ? round([STATISTICS, ...own], false) : round(own, true)
+  return round()
 }
 
 /** A master's reply to DBSEARCH. */

@@ -13,6 +13,7 @@ import {noteDenial, userOf} from '../../execution/admission/guard.ts'
 import {NO_DATABASE} from '../../execution/command/database-indexes.ts'
 import {PARKED, type CommandPort, type Context} from '../../execution/context.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
+import {LEVEL_10} from '../../../base/feature-level.ts'
 import type {Schema} from '../../../search/schema/schema.ts'
 import type {Selector} from '../../execution/acl/selector.ts'
 import type {User} from '../../execution/acl/user.ts'
@@ -85,6 +86,14 @@ export function indexNamed(c: Context, name: string, missing: string): Upkeep {
   if (upkeep === undefined) throw new SearchError(engine.cluster?.isAdmitted === false ? ERR_NO_MASTER : missing)
   requireIndexAccess(c, upkeep.index.schema)
   return upkeep
+}
+
+/** Throws a SearchError if the cluster may still have nodes that lack the feature. */
+export function requireLevel10({cluster}: CommandPort, feature: string): void {
+  if (cluster !== null && cluster.map.level < LEVEL_10)
+    throw new SearchError(
+      `ERR ${feature} needs feature level ${LEVEL_10}: upgrade all nodes, then run kv cluster upgrade`,
+    )
 }
 
 /** The client's error for an exception that a search has thrown. Rethrows an unexpected one. */

@@ -5,31 +5,25 @@
 import {Meter, type Work} from '../../../json/meter.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {SearchError, excerpt} from '../../../search/arguments.ts'
-import {AggregateTask} from '../../../search/tasks/aggregate-task.ts'
-import {infoTask} from '../../../search/tasks/info-task.ts'
-import {SearchTask} from '../../../search/tasks/search-task.ts'
-import {tagValuesTask} from '../../../search/tasks/tag-values-task.ts'
-import {userOf} from '../../execution/admission/guard.ts'
 import {startSteps, type JobContext, type ReplyHead, type Steps} from '../../execution/running/generator-job.ts'
-import {newCursorId} from '../../execution/search/cursors.ts'
 import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
-import {deleteTask} from './delete-task.ts'
 import {heldQuery, searchMasters, taskOfMaster, writePart} from './fan-out.ts'
 import {
   ERR_INDEX_DENIED,
-  allowsIndex,
   indexNamed,
   mayUseIndex,
   ownerOfSession,
   searchErrorText,
   searchHandler,
   wordsOfRequest,
+  requireLevel10,
 } from './index-access.ts'
 import {coverageOf, readHere, withTimeout, type Reading} from './read-here.ts'
-import {USUAL_DEFAULTS, type QueryDefaults} from '../../../search/match/query-request.ts'
-import type {Part, Task} from '../../../search/tasks/task.ts'
+import {USUAL_DEFAULTS} from '../../../search/match/query-request.ts'
+import {taskOf, wordsOfTask} from './tasks.ts'
+import type {Part} from '../../../search/tasks/task.ts'
 import type {Command} from '../../execution/command/command.ts'
-import type {CommandPort, Context} from '../../execution/context.ts'
+import type {Context} from '../../execution/context.ts'
 import type {Handler} from '../../execution/handlers.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {Upkeep} from '../../storage/search/upkeep.ts'
@@ -39,35 +33,6 @@ const ERR_KEEPS_CHANGING = 'TRYAGAIN The index or its buckets kept changing duri
 /** After so many spoiled attempts the node asks itself as it would any master, which pauses between them. */
 const ATTEMPTS_HERE = 3
 const ATTEMPTS_MAX = 10
-
-/** `words`: as `searchMasters` takes them. Throws a SearchError. */
-function taskOf(
-  engine: CommandPort,
-  session: Session,
-  upkeep: Upkeep,
-  [name, ...args]: readonly string[],
-  meter: Meter,
-  defaults: QueryDefaults = engine.search.defaults,
-): Task {
-  const {schema} = upkeep.index
-  const {cursors} = engine.search
-  if (name === 'ft.search') return new SearchTask(schema, args, meter, defaults)
-  if (name === 'ft.tagvals') return tagValuesTask(schema, args[0] ?? '', meter)
-  if (name === 'ft.dropindex') return deleteTask(engine, upkeep)
-  if (name === 'ft.info')
-    return infoTask(schema, {
-      ...upkeep.stored,
-      build: upkeep,
-      cursors: {own: cursors.count(upkeep), all: cursors.count()},
-    })
-  const user = userOf(engine, session)
-  const asked = {command: engine.table.byName.get('ft.aggregate')!, database: session.database}
-  const denial = (): string | null => (allowsIndex(user, asked, schema, 'read') ? null : ERR_INDEX_DENIED)
-  return new AggregateTask(schema, args, meter, defaults, (result, options, out) => {
-    const id = newCursorId(engine.chance(), engine.cluster?.selfIndex ?? 0)
-    cursors.open({id, user: user.name, denial}, upkeep, result, options, out)
-  })
-}
 
 /** The job has no bucket, so it parks nothing. It gates its own reply. */
 export function startSearchJob(c: Context, body: (job: JobContext) => Steps<ReplyHead | void>): void {
@@ -95,11 +60,12 @@ export const queryHandler: Handler = searchHandler((c, [name, ...args]) => {
   const {engine, session, command} = c
   const missing = unknownIndex(command, name!)
   const named = indexNamed(c, name!, missing)
-  const words = [command.fullName, ...args]
+  const words = wordsOfTask(command.fullName, args)
+  if (['ft.hybrid', 'ft.profile'].includes(command.fullName)) requireLevel10(engine, command.fullName.toUpperCase())
   if (c.takesQuery !== null) {
     const meter = new Meter()
     return c.takesQuery(
-      heldQuery({engine, upkeep: named, meter, task: taskOf(engine, session, named, words, meter)}, words),
+      heldQuery({engine, upkeep: named, meter, task: taskOf({engine, session, upkeep: named, meter}, words)}, words),
     )
   }
   if (named.keys.onlyBucket < 0 && session.inTransaction) return c.fail(ERR_NEEDS_DATABASE)
@@ -122,7 +88,7 @@ function* query(
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
     const upkeep = find()
     const meter = new Meter()
-    const reading = {engine, job, mayWait, upkeep, meter, task: taskOf(engine, session, upkeep, words, meter)}
+    const reading = {engine, job, mayWait, upkeep, meter, task: taskOf({engine, session, upkeep, meter}, words)}
     try {
       return yield* runTask(reading, words, attempt <= ATTEMPTS_HERE)
     } catch (error) {
@@ -170,6 +136,6 @@ function* answerNode(
   words: readonly string[],
 ): Steps {
   const {engine, job, upkeep, meter} = reading
-  const task = taskOfMaster(words, (own) => taskOf(engine, session, upkeep, own, meter, USUAL_DEFAULTS))
+  const task = taskOfMaster(words, (own) => taskOf({engine, session, upkeep, meter}, own, USUAL_DEFAULTS))
   yield* readHere({...reading, task}, ranges, (part, left) => writePart(job.out, part, left, meter))
 }

@@ -10,8 +10,8 @@ import {NO_TAG} from '../../../base/database-tag.ts'
 import {SearchError, excerpt} from '../../../search/arguments.ts'
 import {IndexView} from '../../../search/index/index-view.ts'
 import {FrozenKeys, QuerySpoiled} from '../../storage/search/frozen-keys.ts'
+import {milliseconds, type Part, type Task} from '../../../search/tasks/task.ts'
 import type {Meter, Work} from '../../../json/meter.ts'
-import type {Part, Task} from '../../../search/tasks/task.ts'
 import type {CommandPort} from '../../execution/context.ts'
 import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {Coverage} from '../../execution/search/shares.ts'
@@ -21,7 +21,6 @@ import type {Upkeep} from '../../storage/search/upkeep.ts'
 const BUILD_HELP_COST = 20_000
 const STEP_COST_MAX = 10_000
 const STEP_COST = 200
-const COST_PER_MS = 1000
 
 /** One attempt at a request that reads an index. */
 export interface Reading {
@@ -82,10 +81,10 @@ export function* withTimeout<Result>(
   work: Work<Result>,
 ): Work<Result> {
   const ms = task.timeoutMs ?? engine.search.timeoutMs
-  for (let left = ms * COST_PER_MS || Infinity; left > 0;) {
+  for (let left = ms || Infinity; left > 0;) {
     const step = work.next()
     if (step.done === true) return step.value
-    left -= step.value
+    left -= milliseconds(step.value)
     yield step.value
   }
   throw new SearchError(

@@ -38,8 +38,11 @@ const FIELDS = many(
     optional(many(text('option'))),
   ),
 )
+const MARKED_FIELDS = optional(counted('FIELDS', 'field'))
+const EXPLAINED = [INDEX, text('query'), optional(integer('dialect', 'DIALECT'))]
 const QUERY_OPTIONS = [
   optional('VERBATIM'),
+  optional(text('language', 'LANGUAGE')),
   LIMIT,
   optional(text('scorer', 'SCORER')),
   optional(integer('milliseconds', 'TIMEOUT')),
@@ -54,6 +57,9 @@ export const SEARCH_SPECS: readonly CommandSpec[] = [
       INDEX,
       optional(after('ON', oneOf('type', 'HASH', 'JSON'))),
       optional(counted('PREFIX', 'prefix')),
+      optional(text('condition', 'FILTER')),
+      optional(text('language', 'LANGUAGE')),
+      optional(text('field', 'LANGUAGE_FIELD')),
       optional(counted('STOPWORDS', 'word')),
       word('SCHEMA'),
       FIELDS,
@@ -102,6 +108,24 @@ export const SEARCH_SPECS: readonly CommandSpec[] = [
       optional(counted('INFIELDS', 'field')),
       optional(integer('slop', 'SLOP')),
       optional('INORDER'),
+      optional(
+        block(
+          'highlight',
+          'HIGHLIGHT',
+          MARKED_FIELDS,
+          optional(after('TAGS', block('tags', text('open'), text('close')))),
+        ),
+      ),
+      optional(
+        block(
+          'summarize',
+          'SUMMARIZE',
+          MARKED_FIELDS,
+          optional(integer('fragments', 'FRAGS')),
+          optional(integer('words', 'LEN')),
+          optional(text('separator', 'SEPARATOR')),
+        ),
+      ),
       ...QUERY_OPTIONS,
     ],
   }),
@@ -129,6 +153,43 @@ export const SEARCH_SPECS: readonly CommandSpec[] = [
       ...QUERY_OPTIONS,
     ],
   }),
+  spec('ft.hybrid', -7, READ, '8.4.0', {
+    complexity: OF_MATCHES,
+    summary: 'Searches by words and by a vector, and combines the two rankings.',
+    args: [
+      INDEX,
+      text('query', 'SEARCH'),
+      optional(text('scorer', 'SCORER')),
+      after('VSIM', block('vsim', text('field'), text('vector'))),
+      optional(counted('KNN', 'option')),
+      optional(counted('RANGE', 'option')),
+      optional(text('filter', 'FILTER')),
+      optional(
+        after('COMBINE', block('combine', oneOf('method', 'RRF', 'LINEAR'), integer('count'), many(text('option')))),
+      ),
+      optional(counted('LOAD', 'field')),
+      LIMIT,
+      optional(counted('PARAMS', 'name-and-value')),
+    ],
+  }),
+  spec('ft.explain', -3, READ, '1.0.0', {summary: 'Shows how a query is parsed.', args: EXPLAINED}),
+  spec('ft.explaincli', -3, READ, '1.0.0', {summary: 'Shows how a query is parsed, line by line.', args: EXPLAINED}),
+  spec('ft.profile', -5, READ, '2.2.0', {
+    complexity: OF_MATCHES,
+    summary: 'Runs a search or aggregation, and shows the work and matches of each master.',
+    args: [
+      INDEX,
+      oneOf('type', 'SEARCH', 'AGGREGATE'),
+      optional('LIMITED'),
+      text('query', 'QUERY'),
+      optional(many(text('option'))),
+    ],
+  }),
+  spec('ft.synupdate', -4, [...DEFINES, 'denyoom'], '1.2.0', {
+    summary: 'Adds words to a group of synonyms.',
+    args: [INDEX, text('group'), many(text('word'))],
+  }),
+  spec('ft.syndump', 2, READ, '1.2.0', {summary: 'Lists the synonyms of an index with their groups.', args: [INDEX]}),
   spec('ft.cursor', -4, ['readonly', 'noscript', 'no_multi'], '1.1.0', {
     summary: 'Reads the next rows of an aggregation, or deletes its cursor.',
     args: [oneOf('action', 'READ', 'DEL'), INDEX, integer('cursor'), COUNT],

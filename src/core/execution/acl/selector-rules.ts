@@ -127,8 +127,9 @@ export class SelectorRules {
 
 function problemOfCommand(rule: string, table: CommandTable): string | null {
   const name = rule.slice(1)
+  if (isMissing(name)) return null
   if (name.startsWith('@')) return name === '@all' || CATEGORIES.includes(name.slice(1)) ? null : UNKNOWN
-  if (commandNamed(table, name) || isMissing(name)) return null
+  if (commandNamed(table, name)) return null
   const bar = name.lastIndexOf('|')
   const command = bar < 0 || rule.startsWith('-') ? undefined : commandNamed(table, name.slice(0, bar))
   if (command === undefined) return UNKNOWN

@@ -23,7 +23,7 @@ const OWN: ReadonlyMap<string, readonly string[]> = new Map(
     'keyspace dangerous': 'flushall flushdb swapdb keys restore restore-asking migrate',
     'set sortedset list dangerous': 'sort sort_ro',
     dangerous: 'info',
-    'search write': 'ft.create ft.alter ft.aliasadd ft.aliasupdate ft.aliasdel',
+    'search write': 'ft.create ft.alter ft.aliasadd ft.aliasupdate ft.aliasdel ft.synupdate',
     'search write dangerous': 'ft.dropindex ft.drop',
     'admin dangerous': 'debug lastsave role',
   }).flatMap(([categories, names]) => names.split(' ').map((name) => [name, categories.split(' ')] as const)),

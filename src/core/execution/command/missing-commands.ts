@@ -8,9 +8,6 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
     'arrays',
     'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',
   ],
-  ['FT.HYBRID: use a KNN query with a filter', 'ft.hybrid'],
-  ['plans or profiles of searches', 'ft.explain ft.explaincli ft.profile'],
-  ['synonyms', 'ft.syndump ft.synupdate'],
   ['suggestions', 'ft.sugadd ft.sugdel ft.sugget ft.suglen'],
   ['spelling correction', 'ft.spellcheck ft.dictadd ft.dictdel ft.dictdump'],
   ['FT.CONFIG: use CONFIG SET with search-timeout, search-default-dialect or search-default-scorer', 'ft.config'],
@@ -40,12 +37,14 @@ export function lackOf(command: string): string | undefined {
 const SUBCOMMANDS =
   /^(debug\|[^|]+|module\|(load|loadex|unload)|cluster\|((add|del)slots(range)?|bumpepoch|flushslots|replicate|reset|saveconfig|set-config-epoch|setslot))$/
 
+const CATEGORIES = /^@(timeseries|cuckoo|cms|topk|tdigest)$/
+
 /**
- * True for a `name` or `name|subcommand` that Redis has and kv lacks. ACL rules that were written for Redis may name
- * these.
+ * True for a `name`, `name|subcommand` or `@category` that Redis has and kv lacks. ACL rules that were written for
+ * Redis may name these.
  */
 export function isMissing(fullName: string): boolean {
-  return LACKS.has(fullName) || SUBCOMMANDS.test(fullName)
+  return LACKS.has(fullName.replace(/\|[^|]+$/, '')) || SUBCOMMANDS.test(fullName) || CATEGORIES.test(fullName)
 }
 
 export function missingNames(): readonly string[] {

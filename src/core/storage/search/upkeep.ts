@@ -164,7 +164,8 @@ export class Upkeep {
     if (node === 0) return index.remove(key)
     const content = contentOf(keys.keyspace, node, this.#owner.effects.time, this.#meter)
     const head = {key, bucket: keys.bucket, expiresAt: expireAt(keys.keyspace.memory, node), changesAt: Infinity}
-    const values = yield* extractValues(index.schema, content)
+    const values = yield* extractValues(index.schema, key, content, this.#meter)
+    if (values === null) return index.remove(key)
     if (content instanceof StoredHash) head.changesAt = content.changesAt
     yield* index.put(head, values, this.#meter)
   }

@@ -164,7 +164,15 @@ test.each([
   const s = new Searcher('PREFIX 1 doc: SCHEMA t TAG')
   s.line(`ACL SETUSER u on >p +@search ${rule}`)
   s.line('AUTH u p')
-  for (const line of ['FT.SEARCH idx *', 'FT.AGGREGATE idx *', 'FT.INFO idx', 'FT.TAGVALS idx t'])
+  for (const line of [
+    'FT.SEARCH idx *',
+    'FT.AGGREGATE idx *',
+    'FT.INFO idx',
+    'FT.TAGVALS idx t',
+    'FT.SYNDUMP idx',
+    'FT.EXPLAINCLI idx *',
+    'FT.PROFILE idx SEARCH QUERY *',
+  ])
     expect(s.line(line)).toEqual(may ? expect.any(Array) : failing(/^NOPERM/))
   expect(s.line('FT._LIST')).toEqual(may ? ['idx'] : [])
   expect(s.line('FT.CREATE all SCHEMA t TAG')).toEqual(failing(/^NOPERM/))
@@ -193,4 +201,28 @@ test('a prefix over many words ends at its timeout', () => {
   const s = filled(3_000)
   expect(s.keys('a*', 'TIMEOUT', 1)).toEqual(failing(/^Timeout limit was reached/))
   expect(s.keys('a*')).toHaveLength(3_000)
+})
+
+test('FILTER decides after each write whether a key is in the index', () => {
+  const s = new Searcher()
+  const filter = 'startswith(@__key, "p") && @age < @limit && !exists(@gone)'
+  expect(s.line('FT.CREATE idx FILTER', filter, ...'SCHEMA age NUMERIC limit NUMERIC'.split(' '))).toBe('OK')
+  for (const line of ['p1 age 9 limit 18', 'p2 age 20 limit 18', 'p3 limit 18', 'q age 9 limit 18'])
+    s.line(`HSET ${line}`)
+  expect(s.keys('*')).toEqual(['p1'])
+  for (const line of ['p1 gone 1', 'p2 age 2']) s.line(`HSET ${line}`)
+  expect([s.keys('*'), s.info('hash_indexing_failures')]).toEqual([['p2'], 0])
+  expect(s.info('index_definition')).toContain(filter)
+  expect([s.line('FT.DROPINDEX idx DD'), s.line('DBSIZE')]).toEqual(['OK', 3])
+})
+
+test('FILTER of a JSON index uses the fields of its schema', () => {
+  const s = new Searcher('ON JSON FILTER case(exists(@n),@n>1,1) SCHEMA $.n AS n NUMERIC')
+  for (const [i, text] of ['{"n":1}', '{"n":2}', '{}'].entries()) s.line(`JSON.SET k${i} $`, text)
+  expect(s.keys('*')).toEqual(['k1', 'k2'])
+  expect(s.line('FT.CREATE x ON JSON FILTER @m SCHEMA $.n AS n NUMERIC')).toEqual(failing(/not in the schema/))
+})
+
+test('ACL rules may name what only Redis has', () => {
+  expect(new Searcher().line('ACL SETUSER u +@timeseries +ft.config|get -@cms')).toBe('OK')
 })

@@ -11,6 +11,7 @@ import {KERNEL_FILE, kernelFile} from '../../../docs/kernel-code.ts'
 import {REPO_ROOT} from '../../../support/paths.ts'
 import {Searcher, floats} from './support.ts'
 import {USUAL_DEFAULTS} from '../../../../src/search/match/query-request.ts'
+import {settingOf} from '../../../../src/core/commands/search/tasks.ts'
 import type {Plain} from '../../support.ts'
 
 const field = (algorithm: string, dimensions: number, metric: string, type = 'FLOAT32'): string =>
@@ -98,10 +99,9 @@ test('HNSW keeps its recall with a filter, as a replica, and when every row is r
     const view = new IndexView(upkeep.index, new FrozenKeys(upkeep.keys, mask, 0, meter), meter)
     const {rows} = finish(
       new SearchTask(
-        upkeep.index.schema,
+        settingOf(upkeep, USUAL_DEFAULTS),
         [`*=>${clause}`, 'PARAMS', '2', 'q', query.toString('latin1')],
         meter,
-        USUAL_DEFAULTS,
       ).collect(view),
     )
     view.close()

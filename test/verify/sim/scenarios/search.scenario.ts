@@ -114,7 +114,7 @@ function* ranksAlike(stage: Stage): Script {
   }
   const compare = function* (): Script {
     for (const query of RANKED)
-      for (const scorer of ['TFIDF', 'BM25STD']) {
+      for (const scorer of ['TFIDF', 'BM25STD', 'BM25STD.NORM']) {
         const request = ['FT.SEARCH', 'idx', query, 'NOCONTENT', 'WITHSCORES', 'SCORER', scorer, 'DIALECT', '2']
         ordinary.send(request)
         yield* ordinary.expect()
