@@ -12,6 +12,7 @@ import {sizeOfValue} from '../value.ts'
 import {fieldsPart, writeResults} from './results-reply.ts'
 import {rowsOfParts, totalOf, type Part, type QueryTask} from './task.ts'
 import {Ranking} from '../match/ranking.ts'
+import {collectBatch, joinBatch} from './batch.ts'
 import type {Meter, Work} from '../../json/meter.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {IndexView} from '../index/index-view.ts'
@@ -24,6 +25,8 @@ export interface Aggregated {
   readonly isCounted: boolean
   readonly rows: readonly Row[]
   readonly bytes: number
+  /** As in `Batch`. */
+  readonly lastKey: string | null
 }
 
 export interface CursorOptions {
@@ -33,6 +36,12 @@ export interface CursorOptions {
 
 /** Writes the first page of the result, and keeps the rest. */
 export type OpenCursor = (result: Aggregated, options: CursorOptions, out: ReplyWriter) => void
+
+export interface CursorUse {
+  readonly open: OpenCursor
+  /** Null if the result must be whole. `after` is as in batch.ts. */
+  readonly batch: {readonly after: string | null} | null
+}
 
 const CURSOR_DEFAULTS: CursorOptions = {count: 1000, idleMs: 300_000}
 const ROW_PARTS = [fieldsPart((row) => row)]
@@ -55,16 +64,17 @@ export class AggregateTask implements QueryTask {
   readonly #pipeline: Pipeline
   readonly #openCursor: OpenCursor
   readonly #cursor: CursorOptions | null = null
+  readonly #batch: CursorUse['batch']
 
   /** `words` begin with the query. Throws a SearchError. */
-  constructor(setting: QuerySetting, words: readonly string[], meter: Meter, openCursor: OpenCursor) {
+  constructor(setting: QuerySetting, words: readonly string[], meter: Meter, {open, batch}: CursorUse) {
     const args = new Arguments(words, 'FT.AGGREGATE')
     const request = (this.#request = new QueryRequest(setting, args.text()))
     const pipeline = (this.#pipeline = new Pipeline(request, meter))
     const stages: (() => void)[] = []
     let hasScores = false
     this.#meter = meter
-    this.#openCursor = openCursor
+    this.#openCursor = open
     while (!args.isDone) {
       if (args.take('ADDSCORES')) hasScores = true
       else if (args.take('WITHCURSOR')) this.#cursor = parseCursor(args)
@@ -77,6 +87,7 @@ export class AggregateTask implements QueryTask {
     for (const add of stages) add()
     if (this.query.knn)
       pipeline.phases.unshift({steps: [], end: {kind: 'page', order: [], offset: 0, count: this.query.knn.k}})
+    this.#batch = this.#cursor && pipeline.phases.length === 1 ? batch : null
   }
 
   get timeoutMs(): number | null {
@@ -87,6 +98,7 @@ export class AggregateTask implements QueryTask {
     const [pipeline, meter] = [this.#pipeline, this.#meter]
     const {steps, end} = pipeline.phases[0]!
     const finder = new Finder(view, this.query, this.ranking)
+    if (this.#batch) return yield* collectBatch({pipeline, finder, meter, steps}, this.#batch.after)
     const sink = isMerged(end) ? new GroupSink(end, meter, true) : new RowSink(end?.kind === 'page' ? end : null, meter)
     let total = 0
     const add = (row: Row): void => {
@@ -101,7 +113,11 @@ export class AggregateTask implements QueryTask {
   *answer(parts: readonly Part[], out: ReplyWriter): Work {
     const meter = this.#meter
     const {phases} = this.#pipeline
-    const found = {rows: rowsOfParts(parts), total: Math.min(totalOf(parts), this.query.knn?.k ?? Infinity)}
+    const batch = this.#batch && (yield* joinBatch(parts, meter))
+    const found = {
+      rows: batch?.rows ?? rowsOfParts(parts),
+      total: Math.min(totalOf(parts), this.query.knn?.k ?? Infinity),
+    }
     const {rows, total} = yield* runPhases(phases, found, true, meter)
     const size = new ResultSize()
     for (const [i, row] of rows.entries()) {
@@ -109,7 +125,7 @@ export class AggregateTask implements QueryTask {
       if (meter.spend(rows[i].length / 10)) yield meter.take()
     }
     const isCounted = phases.some(({end}) => end && (end.kind === 'group' || end.order.length > 0 || end.count === 0))
-    const result = {total, isCounted, rows, bytes: size.bytes}
+    const result = {total, isCounted, rows, bytes: size.bytes, lastKey: batch?.lastKey ?? null}
     if (this.#cursor) this.#openCursor(result, this.#cursor, out)
     else yield* writeAggregated(out, result, meter)
   }

@@ -14,10 +14,10 @@ import {isErrorReply} from '../../../resp/reply-elements.ts'
 import {SearchError} from '../../../search/arguments.ts'
 import {readRows, writeRows, writeValue, type Part, type Task} from '../../../search/tasks/task.ts'
 import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
-import {searchErrorText} from './index-access.ts'
+import {searchErrorText, isAtLevel10} from './index-access.ts'
 import {withTimeout, type Reading} from './read-here.ts'
-import {LEVEL_10} from '../../../base/feature-level.ts'
 import {Finder} from '../../../search/match/finder.ts'
+import {withDefaults} from './tasks.ts'
 import type {Meter, Work} from '../../../json/meter.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Row} from '../../../search/aggregate/stages.ts'
@@ -33,7 +33,7 @@ const RANKED = 'ranked'
 
 /** `words`: as tasks.ts takes them. Throws a SearchError or QuerySpoiled. */
 export function* searchMasters(reading: Reading, words: readonly string[]): Steps<Part[]> {
-  const own = withDefaults(reading, words)
+  const own = withDefaults(words, reading.engine.search.defaults)
   const ranking = sharedRanking(reading)
   for (;;) {
     const parts = yield* askMasters(reading, wordsOfRound(ranking, own))
@@ -41,17 +41,9 @@ export function* searchMasters(reading: Reading, words: readonly string[]): Step
   }
 }
 
-/** Masters do not use their own settings, which may differ while a change spreads. The client's options win. */
-function withDefaults({engine}: Pick<Reading, 'engine'>, words: readonly string[]): readonly string[] {
-  const {dialect, scorer} = engine.search.defaults
-  if (words[0] === 'ft.profile') return [words[0], ...withDefaults({engine}, words.slice(1))]
-  const isQuery = words[0] === 'ft.search' || words[0] === 'ft.aggregate'
-  return isQuery ? words.toSpliced(2, 0, 'DIALECT', `${dialect}`, 'SCORER', scorer) : words
-}
-
 /** Null if each master ranks by itself. The master of an ordinary database has its whole index. */
 function sharedRanking({engine, upkeep, task}: Omit<Reading, 'job' | 'mayWait'>): Ranking | null {
-  return upkeep.keys.onlyBucket < 0 && (engine.cluster?.map.level ?? 0) >= LEVEL_10 ? (task.ranking ?? null) : null
+  return upkeep.keys.onlyBucket < 0 && isAtLevel10(engine) ? (task.ranking ?? null) : null
 }
 
 function wordsOfRound(ranking: Ranking | null, words: readonly string[]): readonly string[] {
@@ -138,7 +130,7 @@ function* askRound(
 export function heldQuery(reading: Omit<Reading, 'job' | 'mayWait'>, words: readonly string[]): HeldQuery {
   const {engine, upkeep, task, meter} = reading
   const {shares} = engine.search
-  const own = withDefaults(reading, words)
+  const own = withDefaults(words, reading.engine.search.defaults)
   const ranking = sharedRanking(reading)
   const round = (asked = wordsOfRound(ranking, own)): HeldQuery => ({
     requests: shares.byMaster(shares.rangesOf(upkeep), engine.cluster?.map).map(({first, ranges}) => ({

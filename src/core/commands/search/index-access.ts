@@ -88,9 +88,13 @@ export function indexNamed(c: Context, name: string, missing: string): Upkeep {
   return upkeep
 }
 
+export function isAtLevel10({cluster}: CommandPort): boolean {
+  return cluster === null || cluster.map.level >= LEVEL_10
+}
+
 /** Throws a SearchError if the cluster may still have nodes that lack the feature. */
-export function requireLevel10({cluster}: CommandPort, feature: string): void {
-  if (cluster !== null && cluster.map.level < LEVEL_10)
+export function requireLevel10(engine: CommandPort, feature: string): void {
+  if (!isAtLevel10(engine))
     throw new SearchError(
       `ERR ${feature} needs feature level ${LEVEL_10}: upgrade all nodes, then run kv cluster upgrade`,
     )

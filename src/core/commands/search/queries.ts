@@ -16,11 +16,10 @@ import {
   searchErrorText,
   searchHandler,
   wordsOfRequest,
-  requireLevel10,
 } from './index-access.ts'
 import {coverageOf, readHere, withTimeout, type Reading} from './read-here.ts'
 import {USUAL_DEFAULTS} from '../../../search/match/query-request.ts'
-import {taskOf, wordsOfTask} from './tasks.ts'
+import {taskOf, wordsOfTask, type Asker} from './tasks.ts'
 import type {Part} from '../../../search/tasks/task.ts'
 import type {Command} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
@@ -60,8 +59,7 @@ export const queryHandler: Handler = searchHandler((c, [name, ...args]) => {
   const {engine, session, command} = c
   const missing = unknownIndex(command, name!)
   const named = indexNamed(c, name!, missing)
-  const words = wordsOfTask(command.fullName, args)
-  if (['ft.hybrid', 'ft.profile'].includes(command.fullName)) requireLevel10(engine, command.fullName.toUpperCase())
+  const words = wordsOfTask(engine, command.fullName, args)
   if (c.takesQuery !== null) {
     const meter = new Meter()
     return c.takesQuery(
@@ -76,19 +74,19 @@ export const queryHandler: Handler = searchHandler((c, [name, ...args]) => {
     if (upkeep && mayUseIndex({engine, session, command}, upkeep.index.schema, 'read')) return upkeep
     throw new SearchError(upkeep ? ERR_INDEX_DENIED : missing)
   }
-  startSearchJob(c, (job) => query({engine, job, mayWait}, session, find, words))
+  startSearchJob(c, (job) => query({engine, job, mayWait}, {session}, find, words))
 })
 
-function* query(
+export function* query(
   {engine, job, mayWait}: Pick<Reading, 'engine' | 'job' | 'mayWait'>,
-  session: Session,
+  asker: Pick<Asker, 'session' | 'resumed'>,
   find: () => Upkeep,
   words: readonly string[],
 ): Steps {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
     const upkeep = find()
     const meter = new Meter()
-    const reading = {engine, job, mayWait, upkeep, meter, task: taskOf({engine, session, upkeep, meter}, words)}
+    const reading = {engine, job, mayWait, upkeep, meter, task: taskOf({...asker, engine, upkeep, meter}, words)}
     try {
       return yield* runTask(reading, words, attempt <= ATTEMPTS_HERE)
     } catch (error) {

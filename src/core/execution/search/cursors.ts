@@ -1,4 +1,4 @@
-/** The cursors of FT.AGGREGATE. A cursor is a complete result, kept on the node that merged the masters' parts. */
+/** The cursors of FT.AGGREGATE. Each is a result or a batch of one, on the node that joined the masters' parts. */
 import {SEARCH_CURSORS_MAX, SEARCH_CURSOR_BYTES_MAX} from '../../../constants.ts'
 import {Meter, finish} from '../../../json/meter.ts'
 import {SearchError} from '../../../search/arguments.ts'
@@ -20,7 +20,18 @@ export interface CursorName {
   readonly user: string
 }
 
+/** The query for the rows after a batch. */
+export interface NextBatch {
+  /** As `Upkeep.id`. */
+  readonly index: string
+  readonly words: readonly string[]
+}
+
 interface NewCursor extends CursorName {
+  /** Null if the result has no further batch. */
+  readonly nextBatch: NextBatch | null
+  /** The read that has asked for this batch. Its id, which may name another node, goes on working on this one. */
+  readonly resumed: {readonly id: number; readonly count: number | null} | null
   /** Returns the error for a user who could no longer run the cursor's query, or else null. */
   readonly denial: () => string | null
 }
@@ -59,34 +70,50 @@ export class Cursors {
     this.#close(name.id)
     this.#open.set(name.id, {...options, ...name, result, upkeep, next: 0, usedAt: 0})
     this.bytes += result.bytes
-    this.read(name, null, out)
+    this.#writePage(this.#open.get(name.id)!, name.resumed?.count ?? null, out)
     if (this.count(upkeep) <= SEARCH_CURSORS_MAX && this.bytes <= SEARCH_CURSOR_BYTES_MAX) return
     this.#close(name.id)
     throw new SearchError('Too many cursors allocated for index: read them to their end, or use FT.CURSOR DEL')
   }
 
-  /** Writes the cursor's next page. If `count` is null, the COUNT of WITHCURSOR applies. */
-  read({id, user}: CursorName, count: number | null, out: ReplyWriter): void {
-    const cursor = this.#open.get(id)
-    if (cursor?.user !== user) return out.error(cursorNotFound(id))
-    const denial = cursor.denial()
-    if (denial !== null) {
-      this.#close(id)
-      return out.error(denial)
-    }
-    const {result, next} = cursor
+  has(id: number): boolean {
+    return this.#find(id) !== undefined
+  }
+
+  #find(id: number): OpenResult | undefined {
+    return this.#open.get(id) ?? this.#open.values().find(({resumed}) => resumed?.id === id)
+  }
+
+  /**
+   * Writes the cursor's next page. If `count` is null, the COUNT of WITHCURSOR applies. After the last page of a batch
+   * it writes nothing, closes the cursor, and returns the next batch.
+   */
+  read({id, user}: CursorName, count: number | null, out: ReplyWriter): NextBatch | null {
+    const cursor = this.#find(id)
+    const denial = cursor?.user === user ? cursor.denial() : cursorNotFound(id)
+    const isUsedUp = cursor?.next === cursor?.result.rows.length
+    if (cursor?.user === user && (denial !== null || isUsedUp)) this.#close(cursor.id)
+    if (denial !== null) out.error(denial)
+    else if (isUsedUp) return cursor!.nextBatch
+    else this.#writePage(cursor!, count, out)
+    return null
+  }
+
+  #writePage(cursor: OpenResult, count: number | null, out: ReplyWriter): void {
+    const {id, result, next} = cursor
     const end = Math.min(result.rows.length, next + (count ?? cursor.count))
     for (let bytes = 0; cursor.next < end && bytes < PAGE_BYTES_MAX;) bytes += sizeOfValue(result.rows[cursor.next++]!)
     cursor.usedAt = this.#effects.time
-    if (cursor.next === result.rows.length) this.#close(id)
+    if (cursor.next === result.rows.length && cursor.nextBatch === null) this.#close(id)
     out.array(2)
     finish(writeAggregated(out, {...result, rows: result.rows.slice(next, cursor.next)}, new Meter()))
     out.integer(this.#open.has(id) ? id : 0)
   }
 
   delete({id, user}: CursorName, out: ReplyWriter): void {
-    if (this.#open.get(id)?.user !== user) return out.error('Cursor does not exist')
-    this.#close(id)
+    const cursor = this.#find(id)
+    if (cursor?.user !== user) return out.error('Cursor does not exist')
+    this.#close(cursor.id)
     out.ok()
   }
 

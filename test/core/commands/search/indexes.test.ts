@@ -226,3 +226,20 @@ test('FILTER of a JSON index uses the fields of its schema', () => {
 test('ACL rules may name what only Redis has', () => {
   expect(new Searcher().line('ACL SETUSER u +@timeseries +ft.config|get -@cms')).toBe('OK')
 })
+
+test('a cursor reads a result beyond the limit of one reply, while keys change', () => {
+  const s = new Searcher('SCHEMA n NUMERIC')
+  const image = Buffer.alloc(2 ** 20)
+  const keys = Array.from({length: 150}, (_, n) => `k${1000 + n}`)
+  for (const key of keys.toReversed()) s.line(`HSET ${key} n 1 image`, image)
+  const seen: Plain[] = []
+  for (let line = 'FT.AGGREGATE idx * LOAD 2 __key image FILTER @__key!="k1020" WITHCURSOR'; ;) {
+    const [[, ...rows], id] = s.line(line) as [Plain[][], number]
+    seen.push(...rows.map((row) => row[1]!))
+    expect(s.engine.search.cursors.bytes).toBeLessThan(20 * 2 ** 20)
+    if (id === 0) break
+    s.line(`HSET k1000 n ${seen.length}`)
+    line = `FT.CURSOR READ idx ${id}`
+  }
+  expect(seen).toEqual(keys.toSpliced(20, 1))
+})

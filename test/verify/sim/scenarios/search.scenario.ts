@@ -1,4 +1,5 @@
 /** The runs of a cluster that break the obvious design of search. spread.scenario.ts names the keys. */
+import {deepStrictEqual} from 'node:assert'
 import {Route, SETTLE_MS, type Client} from './route.ts'
 import {OPTIONS} from './batches.scenario.ts'
 import {SPREAD, open} from './spread.scenario.ts'
@@ -87,6 +88,9 @@ function* partsAreJoined(stage: Stage): Script {
     yield* one.call('FT.AGGREGATE idx * GROUPBY 0 REDUCE QUANTILE 2 @n 0.5 AS q', [1, ['q', '2']])
     yield* one.call('FT.AGGREGATE idx * SORTBY 2 @n DESC LIMIT 1 2', [4, ['n', '3'], ['n', '2']])
     yield* one.call('FT.TAGVALS idx t', ['x'])
+    one.send('FT.HYBRID idx SEARCH @n:[2 2] VSIM @v $q KNN 2 K 2 LOAD 1 @n PARAMS 2 q 9'.split(/ (?!2])/))
+    yield* one.expect()
+    deepStrictEqual((one.last as unknown[]).slice(1, 4), [3, 'results', ['2', '4', '3'].map((n) => ['n', n])])
   }
   client.send('FT.DROPINDEX idx DD', ...named(['EXISTS a b c d']), 'FT._LIST')
   yield* client.expect('OK', 0, [])
