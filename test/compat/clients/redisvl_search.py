@@ -15,7 +15,7 @@ for storage, algorithm in [("hash", "hnsw"), ("json", "flat")]:
     }
     index = SearchIndex.from_dict(schema, redis_url=sys.argv[1])
     index.create(overwrite=True)
-    index.load(
+    rows = [
         {
             "tag": f"team-{n % 2}",
             "text": "senior engineers" if n == 3 else "cook",
@@ -24,7 +24,8 @@ for storage, algorithm in [("hash", "hnsw"), ("json", "flat")]:
             "v": [n, 0] if storage == "json" else array_to_buffer([n, 0], "float32"),
         }
         for n in range(6)
-    )
+    ]
+    index.load(rows, id_field="numeric")
 
     def numbers(query):
         return [int(row["numeric"]) for row in index.query(query)]
@@ -35,8 +36,8 @@ for storage, algorithm in [("hash", "hnsw"), ("json", "flat")]:
     assert numbers(FilterQuery((Text("text") % "eng*") | near, ["numeric"], sort_by="numeric")) == [3, 5]
     words = TextQuery("an engineer", "text", filter_expression=Tag("tag") == "team-1", return_fields=["numeric"], stopwords=None)
     assert numbers(words) == [3]
-    for method, wanted in [(None, [3, 0, 1]), ("RRF", [3, 0, 1]), ("LINEAR", [0, 3, 1])]:
-        options = {"combination_method": method, "linear_alpha": 0.2, "num_results": 3, "stopwords": None}
+    for method, wanted in [(None, [0, 3, 1]), ("RRF", [0, 3, 1]), ("LINEAR", [3, 0, 1])]:
+        options = {"combination_method": method, "linear_alpha": 0.8, "num_results": 3, "stopwords": None}
         assert numbers(HybridQuery("engineer", "text", [0, 0], "v", return_fields=["numeric"], **options)) == wanted
     assert index.query(CountQuery("*")) == index.info()["num_docs"] == 6
     assert SearchIndex.from_existing(storage, redis_url=sys.argv[1]).schema.fields["v"].attrs.dims == 2
