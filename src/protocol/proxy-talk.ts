@@ -67,7 +67,7 @@ export interface NodeStatus {
   readonly limits: ClientLimits
   /** The index of the spread database, if its requests may take lanes now. */
   readonly laneDatabase?: number | null
-  /** Lanes also take scripts, WATCH, transactions and requests that do not begin with a key. From feature level 10 on. */
+  /** From feature level 10 on, lanes also take scripts, WATCH, transactions and keys at any position. */
   readonly hasWideLanes?: boolean
   /** Lanes also take requests over several buckets, because each of them runs as a transaction. */
   readonly hasCrossingLanes?: boolean

@@ -1,8 +1,8 @@
 /**
  * Sends a client's requests for the spread database straight to their masters (tunnel/lane-batch.ts). A batch is any
- * number of requests of one bucket each, or a WATCH, or one transaction or write over several buckets, or a run of reads
- * over several buckets. The client has no other requests in flight meanwhile. Requests that a lane cannot answer go
- * through the client's own node:
+ * number of requests of one bucket each, or a WATCH, or one transaction or write over several buckets, or a run of
+ * reads over several buckets. The client has no other requests in flight meanwhile. Requests that a lane cannot answer
+ * go through the client's own node:
  *
  *   handed back, or a lost read   only those requests, as a new flight
  *   a lost write                  the whole rest of the batch, as its second attempt

@@ -1,5 +1,5 @@
 /** Copies the indexed values out of a document, so that they can be analysed in steps while the key changes. */
-import {createHash, hash} from 'node:crypto'
+import {hash} from 'node:crypto'
 import {SEARCH_DOCUMENT_BYTES_MAX} from '../../constants.ts'
 import {COPIED_BYTES, SCANNED_BYTES, finishWithin, type Meter, type Work} from '../../json/meter.ts'
 import {PathFinder} from '../../json/path/select.ts'
@@ -57,7 +57,7 @@ export function* extractValues(
 ): Work<FieldValues | Failure | null> {
   let language = null
   try {
-    if (schema.filter?.accepts(key, content, meter) === false) return null
+    if (schema.filter?.accepts(key, (locator) => loadValue(content, locator), meter) === false) return null
     if (schema.languageField) language = languageOf(schema, loadValue(content, schema.languageField))
   } catch (error) {
     return failureOf(schema.fields[0]!, error)
@@ -139,11 +139,11 @@ export function* digestOfValues(values: FieldValues, meter: Meter): Work<number>
 }
 
 function* digestOfList(values: readonly string[], meter: Meter): Work<string> {
-  const digest = createHash('sha1')
+  let digest = ''
   for (let at = 0; at < values.length; at += DIGESTED_VALUES) {
     const text = identityOf(values.slice(at, at + DIGESTED_VALUES))
-    digest.update(text, 'latin1')
+    digest = hash('sha1', Buffer.from(digest + text, 'latin1'))
     if (meter.spend(DIGESTED_VALUES * VALUE_COST + text.length / SCANNED_BYTES)) yield meter.take()
   }
-  return digest.digest('hex')
+  return digest
 }

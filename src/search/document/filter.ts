@@ -3,10 +3,9 @@ import {Meter} from '../../json/meter.ts'
 import {compileExpression, type Expression} from '../aggregate/expression.ts'
 import {SearchError, excerpt} from '../arguments.ts'
 import {isTruthy, toNumber, type Value} from '../value.ts'
-import {loadValue, type Content} from './content.ts'
-import type {DocumentFilter, Schema} from '../schema/schema.ts'
+import type {DocumentFilter, Locator, Schema} from '../schema/schema.ts'
 
-type Read = (key: string, content: Content) => Value
+type Read = (key: string, load: (locator: Locator) => Value) => Value
 
 /** The values are read without a yield. */
 const PROPERTIES_MAX = 16
@@ -21,8 +20,8 @@ export function compileFilter(text: string, schema: Pick<Schema, 'byName' | 'key
   const reads = names.map((name) => readerOf(name, schema))
   return {
     text,
-    accepts(key, content, meter) {
-      const row = reads.map((read) => read(key, content))
+    accepts(key, load, meter) {
+      const row = reads.map((read) => read(key, load))
       const isAccepted = holds(expression, row)
       meter.spend(reads.length + own.take())
       return isAccepted
@@ -45,8 +44,8 @@ function readerOf(name: string, {byName, keyType}: Pick<Schema, 'byName' | 'keyT
   const field = byName.get(name)
   if (field === undefined && keyType === 'JSON')
     throw new SearchError(`Property \`${excerpt(name)}\` of FILTER is not in the schema`)
-  return (_, content) => {
-    const value = loadValue(content, field ?? {identifier: name, path: null})
+  return (_, load) => {
+    const value = load(field ?? {identifier: name, path: null})
     return field?.type === 'NUMERIC' ? (toNumber(value) ?? value) : value
   }
 }

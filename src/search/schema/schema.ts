@@ -1,8 +1,8 @@
 /** The definition of an index, as given to FT.CREATE. */
 import type {Meter} from '../../json/meter.ts'
 import type {Path} from '../../json/path/path.ts'
-import type {Content} from '../document/content.ts'
 import type {Language} from '../text/languages.ts'
+import type {Value} from '../value.ts'
 
 export const FIELD_TYPES = ['TEXT', 'TAG', 'NUMERIC', 'GEO', 'VECTOR'] as const
 export type FieldType = (typeof FIELD_TYPES)[number]
@@ -58,8 +58,8 @@ export interface Field extends Locator {
 
 export interface DocumentFilter {
   readonly text: string
-  /** Throws a JsonError or SearchError if kv cannot read a value. */
-  accepts(key: string, content: Content, meter: Meter): boolean
+  /** `load` reads a value of the key's document. Its errors are passed on. */
+  accepts(key: string, load: (locator: Locator) => Value, meter: Meter): boolean
 }
 
 export interface Schema {

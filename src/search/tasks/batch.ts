@@ -1,6 +1,6 @@
 /**
- * A cursor whose rows need no sorting or grouping reads them in batches, in the order of their keys. The next batch is a
- * new query for the keys after the last one. So no master keeps anything, and a cursor outlives moves and failovers.
+ * A cursor whose rows need no sorting or grouping reads them in batches, in the order of their keys. The next batch is
+ * a new query for the keys after the last one. So no master keeps anything, and a cursor outlives moves and failovers.
  *
  * A part's first row has the last key that its master has judged, or null if there are no further keys.
  */

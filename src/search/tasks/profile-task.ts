@@ -1,6 +1,6 @@
 /**
- * FT.PROFILE: the reply of a search or aggregation, and for each master its work and the documents that each part of the
- * query matches. The times are kv's estimate of the CPU, which TIMEOUT counts too.
+ * FT.PROFILE: the reply of a search or aggregation, and for each master its work and the documents that each part of
+ * the query matches. The times are kv's estimate of the CPU, which TIMEOUT counts too.
  */
 import {Finder} from '../match/finder.ts'
 import {planOf, type PlanNode} from '../query/explain.ts'

@@ -1,4 +1,5 @@
 /** The languages of LANGUAGE, and their stemmers. */
+// eslint-disable-next-line no-restricted-imports -- It only loads the code of a stemmer, which is a pure function.
 import {createRequire} from 'node:module'
 import {stem} from 'porter2'
 import {SearchError, excerpt} from '../arguments.ts'
@@ -26,7 +27,7 @@ export const ENGLISH: Language = {
   stemOf: (word) => (word.length > STEMMED_BYTES_MAX ? word : stem(word)),
 }
 
-/** A stemmer is loaded at its first use, because all of them together take 6 MB. */
+/** A stemmer is loaded at its first use, because loading them all would slow every start and take 10 MB. */
 function stemmedLanguage(name: string): Language {
   let library: {readonly stemmer: Stemmer} | undefined
   const stemOf: Stemmer = (word) => {

@@ -146,7 +146,7 @@ export class LaneRunner implements BatchSource {
     return DONE
   }
 
-  /** True if the request is a transaction over several buckets, and its batch lets it have a receipt if it needs one. */
+  /** True for a transaction over several buckets whose batch lets it have a receipt, if it needs one. */
   #mayDrive(command: Command, request: Request, bucket: number): boolean {
     if (bucket >= 0 && this.#transaction === 'none' && !runsScript(command)) return false
     const {session} = this.#connection
