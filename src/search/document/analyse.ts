@@ -1,7 +1,7 @@
 /** Turns the indexed values of a document into terms, numbers and vectors. */
 import {SCANNED_BYTES, type Meter, type Work} from '../../json/meter.ts'
 import {excerpt} from '../arguments.ts'
-import {STEMMED_BYTES_MIN, STEM_MARK, foldCase, trimBlanks, withoutEscapes} from '../text/words.ts'
+import {STEMMED_BYTES_MIN, STEM_MARK, foldCase, trimBlanks, wordAt} from '../text/words.ts'
 import {parseDouble, parsePoint} from '../value.ts'
 import {packVector, vectorProblem} from '../vector/elements.ts'
 import {Failure, languageOf, type FieldValues} from './extract.ts'
@@ -82,24 +82,25 @@ export class Analysis {
 
   *#addText(field: Field, text: string, language: Language): Work {
     const meter = this.#meter
+    const head = termOf(field.number, '')
+    const stemHead = head + STEM_MARK
     const stems = !field.flags.has('NOSTEM')
-    if (text === '' && field.flags.has('INDEXEMPTY')) this.#addWord(field, '')
+    if (text === '' && field.flags.has('INDEXEMPTY')) this.#addTerm(field, head)
     for (const reader = new WordReader(text, language); reader.next();) {
       const {from, to} = reader
       if (meter.spend(to > from ? language.wordCost : 1 / SCANNED_BYTES)) yield meter.take()
       if (to === from) continue
-      const word = foldCase(withoutEscapes(text.slice(from, to)))
+      const word = wordAt(text, from, to)
       if (this.#schema.stopWords.has(word)) continue
       this.#position++
       this.length += field.weight
-      this.#addWord(field, word)
+      this.#addTerm(field, head + word)
       const stem = stems && word.length >= STEMMED_BYTES_MIN ? language.stemOf(word) : word
-      if (stem !== word) this.#addWord(field, STEM_MARK + stem)
+      if (stem !== word) this.#addTerm(field, stemHead + stem)
     }
   }
 
-  #addWord({number, weight}: Field, word: string): void {
-    const term = termOf(number, word)
+  #addTerm({weight}: Field, term: string): void {
     const count = this.terms.get(term)?.push(this.#position) ?? 1
     if (count === 1) this.terms.set(term, [this.#position])
     this.topFrequency = Math.max(this.topFrequency, count * weight)

@@ -4,7 +4,7 @@ import {termOf} from '../document/analyse.ts'
 import {clausesOf, type PatternQuery, type Query} from '../query/query.ts'
 import {writeMarked, type MarkedText, type Summary, type Tags} from '../text/marked-text.ts'
 import {WordReader} from '../text/word-reader.ts'
-import {STEMMED_BYTES_MIN, STEM_MARK, foldCase, withoutEscapes} from '../text/words.ts'
+import {STEMMED_BYTES_MIN, STEM_MARK, wordAt} from '../text/words.ts'
 import type {Meter, Work} from '../../json/meter.ts'
 import type {Field, Schema} from '../schema/schema.ts'
 import type {Language} from '../text/languages.ts'
@@ -72,7 +72,7 @@ export class Marking {
     for (const reader = new WordReader(text, language); reader.next();) {
       if (meter.spend(language.wordCost)) yield meter.take()
       if (reader.from === reader.to) continue
-      const word = foldCase(withoutEscapes(text.slice(reader.from, reader.to)))
+      const word = wordAt(text, reader.from, reader.to)
       let isMatch = this.#hasTerm(word, field, language)
       for (const {pattern} of patterns) {
         isMatch ||= word.startsWith(pattern.prefix) && pattern.matches(word)

@@ -12,7 +12,7 @@ export const STEM_MARK = '+'
 export const STEMMED_BYTES_MIN = 4
 /** A character of UTF-8, or any other byte. */
 export const CHARACTER = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^]/g
-const BACKSLASH = 92
+const [CAPITAL_A, CAPITAL_Z, BACKSLASH] = [65, 90, 92]
 const IS_LETTER = Uint8Array.from({length: 256}, (_, byte) => Number(/[\w\x80-\xff]/.test(String.fromCharCode(byte))))
 
 /** Where the word that begins at `from` ends; `from` if none begins there. A backslash makes any byte a letter. */
@@ -52,6 +52,18 @@ function lower(text: string): string {
 
 export function foldCase(bytes: string): string {
   return changeCase(bytes, lower)
+}
+
+/** The word between these offsets, as an index holds it. Hot path: `npm run bench -- search`. */
+export function wordAt(text: string, from: number, to: number): string {
+  const raw = text.slice(from, to)
+  let hasCapital = false
+  for (let at = from; at < to; at++) {
+    const byte = text.charCodeAt(at)
+    if (byte >= 0x80 || byte === BACKSLASH) return foldCase(withoutEscapes(raw))
+    hasCapital ||= byte >= CAPITAL_A && byte <= CAPITAL_Z
+  }
+  return hasCapital ? raw.toLowerCase() : raw
 }
 
 /** `String.trim` would also take the byte 0xa0, with which many UTF-8 characters end. */
