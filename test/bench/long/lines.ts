@@ -33,8 +33,8 @@ export interface Suite {
 }
 
 const BRACKETS = /(\[[^\]]*\])/
-/** ACL categories and the first line of a library keep their signs. */
-const LITERAL = /^([+-]@|#!)/
+/** ACL categories, the fields of an index and the first line of a library keep their signs. */
+const LITERAL = /^([+-]@|#!|@[a-z])/
 const REPETITIONS_PER_REQUEST = 1000
 /** A prime, so that its multiples reach every number below a size. */
 const SCATTER = 7919

@@ -140,7 +140,7 @@ export const WITHOUT_CASE: Readonly<Record<string, string>> = {
   'They serve only a spread database, or its conversion':
     'dbcount dbscan dbflush dbclear kvspread kvspreadkeys kvspreadput',
   'They use only the definitions of search indexes':
-    'ft.create ft.alter ft.aliasadd ft.aliasupdate ft.aliasdel ft._list kvindexes',
-  'They are parts or other spellings of search commands that have cases': 'dbsearch ft.cursor ft.drop',
+    'ft.create ft.alter ft.aliasadd ft.aliasupdate ft.aliasdel ft.synupdate ft.syndump ft._list kvindexes',
+  'They are parts or other spellings of search commands that have cases': 'dbsearch ft.cursor ft.drop ft.explaincli',
   'It only starts the background defragmentation': 'memory|purge',
 }

@@ -195,11 +195,16 @@ const FILTER: Suite = {
 const INDEX: Suite = {
   name: 'a search index of n / 4 hashes',
   divisor: 4,
-  data: ['ft.create i schema t text g tag n numeric', 'hset k# t w# g g# n #'],
-  each: ['ft.search i w#', 'hset k# t new#'],
+  data: [
+    'ft.create i schema t text g tag n numeric v vector flat 6 type int8 dim 1 distance_metric l2',
+    'hset k# t w# g g# n # v a',
+  ],
+  each: ['ft.search i w#', 'ft.explain i w#', 'hset k# t new#'],
   once: [
     'ft.search i w* sortby n timeout 0',
     'ft.aggregate i * groupby 1 g timeout 0',
+    'ft.hybrid i search w* vsim @v b timeout 0',
+    'ft.profile i search query w* timeout 0',
     'ft.info i',
     'ft.tagvals i g',
     'ft.dropindex i dd',
