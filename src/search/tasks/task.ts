@@ -42,7 +42,7 @@ const [STAR, DOLLAR, PLUS, RETURN] = [42, 36, 43, 13]
 
 /** The CPU time that kv estimates for a cost. */
 export function milliseconds(cost: number): number {
-  return cost / COST_PER_MS
+  return Math.round(cost) / COST_PER_MS
 }
 
 export function totalOf(parts: readonly Part[]): number {

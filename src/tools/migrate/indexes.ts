@@ -147,7 +147,10 @@ async function readDatabase(connection: Connection, tag: number, {indexes, probl
     const args = definitionOf(await connection.call(['FT.INFO', Buffer.from(name, 'latin1')]))
     try {
       parseSchema(args)
-      const synonyms = groupsOf(await connection.send(['FT.SYNDUMP', Buffer.from(name, 'latin1')]))
+      const dump = await connection.send(['FT.SYNDUMP', Buffer.from(name, 'latin1')])
+      const synonyms = groupsOf(dump)
+      if (isError(dump) && dump.text.startsWith('NOPERM'))
+        problems.push(printable(`kv cannot read the synonyms of the search index ${name}: ${dump.text}.`))
       indexes.push({id: '', name, aliases: [], tag, args, ...(synonyms.length > 0 && {synonyms})})
     } catch (error) {
       if (!(error instanceof SearchError)) throw error
