@@ -48,7 +48,7 @@ export function loadValue(content: Content, {identifier, path}: Locator, wantsAl
   return `[${nodes.map(({start, end}) => content.latin1(start, end)).join()}]`
 }
 
-/** What `loadValue` gives without `wantsAll`, from what it has given with it. */
+/** The first value in the text of an array of matches, which `loadValue` gives with `wantsAll`. */
 export function firstMatch(matches: Value, meter: Meter): Value {
   if (typeof matches !== 'string') return matches
   const text = finish(JsonText.of(Buffer.from(matches, 'latin1'), meter))

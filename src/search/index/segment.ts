@@ -41,7 +41,7 @@ export class IndexSegment {
   readonly lists: readonly (ListColumn | null)[]
   /** The rows that are neither live nor dead, because their values are invalid. */
   readonly failures = new Map<number, Failure>()
-  /** Those of them that kv has failed to index although they are valid. */
+  /** The rows in `failures` that kv has failed to index although they are valid. */
   readonly missedRows = new Set<number>()
   /** `changesAt` of the rows that have one. No entry is earlier than `firstChangeAt`. */
   readonly changeTimes = new Map<number, number>()

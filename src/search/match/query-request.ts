@@ -27,7 +27,7 @@ export interface QueryDefaults {
   scorer: ScorerName
 }
 
-/** What the meaning of a query depends on, apart from its arguments. */
+/** The index and the defaults that give a query its meaning. */
 export interface QuerySetting extends Readonly<QueryDefaults> {
   readonly schema: Schema
   readonly synonyms: Synonyms

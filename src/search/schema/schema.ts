@@ -67,7 +67,7 @@ export interface Schema {
   readonly prefixes: readonly string[]
   readonly filter: DocumentFilter | null
   readonly stopWords: ReadonlySet<string>
-  /** Of queries and documents that name none. */
+  /** The language of queries and documents that name none. */
   readonly language: Language
   /** Where a document names its language. */
   readonly languageField: Locator | null

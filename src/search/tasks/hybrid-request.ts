@@ -9,7 +9,7 @@ import {ANYWHERE, type Knn, type NearQuery, type ParsedQuery, type Query} from '
 import type {Meter} from '../../json/meter.ts'
 import type {Formula} from '../match/scorers.ts'
 
-/** What a document adds to its combined score for its score and rank, from 1, in one of the two searches. */
+/** One search's part of a document's combined score. The best document has the rank 1. */
 export type Share = (score: number, rank: number) => number
 
 const [K_DEFAULT, WINDOW_DEFAULT, CONSTANT_DEFAULT, ALPHA_DEFAULT, BETA_DEFAULT] = [10, 20, 60, 0.3, 0.7]
