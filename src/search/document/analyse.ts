@@ -1,21 +1,16 @@
-/** Turns the indexed values of a document into terms, numbers and vectors. */
+/** Turns the indexed values of a document into numbers and vectors, and defines the terms of its words and tags. */
 import {SCANNED_BYTES, type Meter, type Work} from '../../json/meter.ts'
 import {excerpt} from '../arguments.ts'
-import {STEMMED_BYTES_MIN, STEM_MARK, foldCase, trimBlanks, wordAt} from '../text/words.ts'
+import {foldCase} from '../text/words.ts'
 import {parseDouble, parsePoint} from '../value.ts'
 import {packVector, vectorProblem} from '../vector/elements.ts'
-import {Failure, languageOf, type FieldValues} from './extract.ts'
-import {WordReader} from '../text/word-reader.ts'
+import {Failure, type FieldValues} from './extract.ts'
 import type {Field, Schema} from '../schema/schema.ts'
-import type {Language} from '../text/languages.ts'
 
 /** A term is the two bytes of its field's number, and then a word or tag. */
 export const TERM_HEAD_BYTES = 2
 const MISSING = 0x8000
-/** The values of one JSON field are this many words apart, so that no phrase spans two of them. */
-const VALUE_GAP = 100
-const WORD_COST = 0.7
-const NO_POSITIONS: number[] = []
+const VALUE_COST = 0.7
 const VECTORS_MAX = 1_000
 const TOO_MANY_VECTORS = `A field may have at most ${VECTORS_MAX} vectors`
 
@@ -37,20 +32,14 @@ export function foldTag({flags}: Field, tag: string): string {
 }
 
 export class Analysis {
-  /** The positions of each term. A tag has none. */
-  readonly terms = new Map<string, number[]>()
   /** By field: its numbers, or the longitude and latitude of each point. */
   readonly numbers: (number[] | undefined)[] = []
   /** By field: the bytes of its vectors. */
   readonly vectors: (string[] | undefined)[] = []
   /** By field: the text by which it sorts. */
   readonly sortTexts: (string | undefined)[] = []
-  /** `length` counts all words, and `topFrequency` the most frequent term. Words count with their field's weight. */
-  length = 0
-  topFrequency = 1
   readonly #schema: Schema
   readonly #meter: Meter
-  #position = 0
 
   constructor(schema: Schema, meter: Meter) {
     this.#schema = schema
@@ -59,18 +48,12 @@ export class Analysis {
 
   /** Returns null if all values are valid. */
   *run(all: FieldValues): Work<Failure | null> {
-    const language = languageOf(this.#schema, all[this.#schema.fields.length]?.[0])
     for (const field of this.#schema.fields) {
       const {number, type, flags} = field
-      const values = all[number]
-      if (!values && flags.has('INDEXMISSING')) this.terms.set(missingTerm(number), NO_POSITIONS)
-      for (const value of values ?? []) {
-        if (this.#meter.spend(WORD_COST + value.length / SCANNED_BYTES)) yield this.#meter.take()
+      for (const value of all[number] ?? []) {
+        if (this.#meter.spend(VALUE_COST + value.length / SCANNED_BYTES)) yield this.#meter.take()
         if (type === 'TEXT' || type === 'TAG') {
           if (flags.has('SORTABLE')) this.sortTexts[number] ??= flags.has('UNF') ? value : foldCase(value)
-          if (!flags.has('NOINDEX'))
-            yield* type === 'TEXT' ? this.#addText(field, value, language) : this.#addTags(field, value)
-          if (type === 'TEXT' && values!.length > 1) this.#position += VALUE_GAP - 1
           continue
         }
         const problem = type === 'VECTOR' ? this.#addVector(field, value) : this.#addNumbers(field, value)
@@ -78,43 +61,6 @@ export class Analysis {
       }
     }
     return null
-  }
-
-  *#addText(field: Field, text: string, language: Language): Work {
-    const meter = this.#meter
-    const head = termOf(field.number, '')
-    const stemHead = head + STEM_MARK
-    const stems = !field.flags.has('NOSTEM')
-    if (text === '' && field.flags.has('INDEXEMPTY')) this.#addTerm(field, head)
-    for (const reader = new WordReader(text, language); reader.next();) {
-      const {from, to} = reader
-      if (meter.spend(to > from ? language.wordCost : 1 / SCANNED_BYTES)) yield meter.take()
-      if (to === from) continue
-      const word = wordAt(text, from, to)
-      if (this.#schema.stopWords.has(word)) continue
-      this.#position++
-      this.length += field.weight
-      this.#addTerm(field, head + word)
-      const stem = stems && word.length >= STEMMED_BYTES_MIN ? language.stemOf(word) : word
-      if (stem !== word) this.#addTerm(field, stemHead + stem)
-    }
-  }
-
-  #addTerm({weight}: Field, term: string): void {
-    const count = this.terms.get(term)?.push(this.#position) ?? 1
-    if (count === 1) this.terms.set(term, [this.#position])
-    this.topFrequency = Math.max(this.topFrequency, count * weight)
-  }
-
-  *#addTags(field: Field, text: string): Work {
-    const {number, separator, flags} = field
-    for (let from = 0, to; from <= text.length; from = to + 1) {
-      to = separator === '' ? -1 : text.indexOf(separator, from)
-      if (to < 0) to = text.length
-      const tag = separator === '' ? text : trimBlanks(text.slice(from, to))
-      if (tag !== '' || flags.has('INDEXEMPTY')) this.terms.set(termOf(number, foldTag(field, tag)), NO_POSITIONS)
-      if (this.#meter.spend(WORD_COST)) yield this.#meter.take()
-    }
   }
 
   #addNumbers({number, type}: Field, text: string): string | null {

@@ -1,14 +1,13 @@
 /** Copies the indexed values out of a document, so that they can be analysed in steps while the key changes. */
-import {hash} from 'node:crypto'
 import {SEARCH_DOCUMENT_BYTES_MAX} from '../../constants.ts'
-import {COPIED_BYTES, SCANNED_BYTES, finishWithin, type Meter, type Work} from '../../json/meter.ts'
+import {COPIED_BYTES, finishWithin, type Meter, type Work} from '../../json/meter.ts'
 import {PathFinder} from '../../json/path/select.ts'
 import {JsonText, type Kind} from '../../json/text/json-text.ts'
 import {JsonError} from '../../json/tokens.ts'
 import {SearchError} from '../arguments.ts'
-import {identityOf, type Value} from '../value.ts'
 import {loadValue, stringOfNode, type Content, type HashContent} from './content.ts'
 import {languageNamed, type Language} from '../text/languages.ts'
+import type {Value} from '../value.ts'
 import type {Field, FieldType, Schema} from '../schema/schema.ts'
 
 /**
@@ -45,8 +44,6 @@ const TOO_LARGE = `The indexed values of a document may have at most ${SEARCH_DO
 /** A JSON document that takes longer than this is copied, so that the work can yield. */
 const IN_PLACE_COST_MAX = 5000
 const VALUE_COST = 0.2
-const DIGEST_DIGITS = 13
-const DIGESTED_VALUES = 1000
 
 /** Null if the index's FILTER leaves the document out. */
 export function* extractValues(
@@ -126,24 +123,4 @@ function* jsonValues({fields}: Schema, text: JsonText): Work<FieldValues | Failu
     }
   }
   return all
-}
-
-/** 52 bits that change when any indexed value does. */
-export function* digestOfValues(values: FieldValues, meter: Meter): Work<number> {
-  const short: Value[] = []
-  for (const own of values)
-    short.push(own === null || own.length <= DIGESTED_VALUES ? (own as Value) : yield* digestOfList(own, meter))
-  const text = identityOf(short)
-  meter.spend(2 + text.length / SCANNED_BYTES)
-  return Number.parseInt(hash('sha1', Buffer.from(text, 'latin1')).slice(0, DIGEST_DIGITS), 16)
-}
-
-function* digestOfList(values: readonly string[], meter: Meter): Work<string> {
-  let digest = ''
-  for (let at = 0; at < values.length; at += DIGESTED_VALUES) {
-    const text = identityOf(values.slice(at, at + DIGESTED_VALUES))
-    digest = hash('sha1', Buffer.from(digest + text, 'latin1'))
-    if (meter.spend(DIGESTED_VALUES * VALUE_COST + text.length / SCANNED_BYTES)) yield meter.take()
-  }
-  return digest
 }

@@ -17,11 +17,16 @@ const VARINT_BYTES_MAX = 5
 const CHAINS = 1024
 const CHAINED_BYTES = TERM_HEAD_BYTES + 2
 /** The offsets of a term's integers in `#facts`. FACTS is their number. */
-const [LAST_ENTRY, ROW_COUNT, NEXT_IN_CHAIN, FACTS] = [0, 1, 2, 3]
+const [LAST_ENTRY, ROW_COUNT, NEXT_IN_CHAIN, MARK, FACTS] = [0, 1, 2, 3, 4]
+const NO_ENTRY = -1
 const LOOK_COST = 0.02
 const TEST_COST = 0.08
 
+let serials = 0
+
 export class Postings {
+  /** Tells the segments of all indexes apart, for the cache of words. */
+  readonly serial = ++serials | 0
   readonly terms = new TextColumn()
   entryCount = 0
   readonly #table: NameTable
@@ -29,10 +34,25 @@ export class Postings {
   /** The newest term of each chain. */
   readonly #chains = new Int32Array(CHAINS).fill(NOT_FOUND)
   readonly #entries = new ByteColumn()
+  #termBytes = 0
   #at = 0
 
   constructor(seed: number) {
     this.#table = new NameTable(4, seed, (id, term) => this.terms.compare(id, term) === 0)
+  }
+
+  /** The memory of all terms and entries. */
+  get bytes(): number {
+    return this.#termBytes + this.#entries.length
+  }
+
+  /** Each term has one integer for the writer of the current row. */
+  markOf(id: number): number {
+    return this.#facts.values[FACTS * id + MARK]!
+  }
+
+  setMark(id: number, mark: number): void {
+    this.#facts.values[FACTS * id + MARK] = mark
   }
 
   /** The term's id, or NOT_FOUND. */
@@ -45,37 +65,43 @@ export class Postings {
     return this.#facts.values[FACTS * id + ROW_COUNT]!
   }
 
-  /** Returns the number of bytes added. */
-  add(term: string, row: number, positions: readonly number[]): number {
-    const entries = this.#entries
-    const start = entries.length
+  /** The term's id. A new term is added, with no rows. */
+  intern(term: string): number {
     const known = this.find(term)
-    const at = FACTS * (known === NOT_FOUND ? this.terms.length : known)
-    const termBytes = known === NOT_FOUND ? this.#addTerm(term) : 0
-    const facts = this.#facts.values
-    entries.reserve((3 + positions.length) * VARINT_BYTES_MAX)
-    this.#write(start - facts[at + LAST_ENTRY]!)
-    this.#write(row)
-    this.#write(positions.length)
-    for (let i = 0; i < positions.length; i++) this.#write(positions[i]! - (i > 0 ? positions[i - 1]! : 0))
-    facts[at + LAST_ENTRY] = start
-    facts[at + ROW_COUNT]!++
-    this.entryCount++
-    return termBytes + entries.length - start
-  }
-
-  #addTerm(term: string): number {
+    if (known !== NOT_FOUND) return known
     const id = this.terms.length
     const chain = chainOf(term)
     this.#table.add(term, id)
-    for (const fact of [this.#entries.length, 0, this.#chains[chain]!]) this.#facts.push(fact)
+    for (const fact of [NO_ENTRY, 0, this.#chains[chain]!, 0]) this.#facts.push(fact)
     this.#chains[chain] = id
-    return this.terms.push(term) + 4 * FACTS + NAME_ENTRY_BYTES
+    this.#termBytes += this.terms.push(term) + 4 * FACTS + NAME_ENTRY_BYTES
+    return id
+  }
+
+  /** Adds a row to a term. The caller must then call `addPosition` `count` times. */
+  addRow(id: number, row: number, count: number): void {
+    const entries = this.#entries
+    const start = entries.length
+    const facts = this.#facts.values
+    const last = facts[FACTS * id + LAST_ENTRY]!
+    entries.reserve((3 + count) * VARINT_BYTES_MAX)
+    this.#write(last === NO_ENTRY ? 0 : start - last)
+    this.#write(row)
+    this.#write(count)
+    facts[FACTS * id + LAST_ENTRY] = start
+    facts[FACTS * id + ROW_COUNT]!++
+    this.entryCount++
+  }
+
+  /** `distance`: from the position before, or from 0. */
+  addPosition(distance: number): void {
+    this.#write(distance)
   }
 
   /** Visits the term's rows that are in the bitmap. `visit` may call `positions`. Returns the cost. */
   each(id: number, within: Bitmap, visit: (row: number, count: number) => void): number {
-    for (let entry = this.#facts.values[FACTS * id + LAST_ENTRY]!, back = 1; back > 0; entry -= back) {
+    let entry = this.#facts.values[FACTS * id + LAST_ENTRY]!
+    for (let back = entry === NO_ENTRY ? 0 : 1; back > 0; entry -= back) {
       this.#at = entry
       back = this.#read()
       const row = this.#read()
@@ -112,10 +138,12 @@ export class Postings {
   }
 
   #write(value: number): void {
-    const entries = this.#entries
+    const {bytes} = this.#entries
+    let at = this.#entries.length
     let rest = value
-    for (; rest >= 0x80; rest >>>= 7) entries.bytes[entries.length++] = rest | 0x80
-    entries.bytes[entries.length++] = rest
+    for (; rest >= 0x80; rest >>>= 7) bytes[at++] = rest | 0x80
+    bytes[at] = rest
+    this.#entries.length = at + 1
   }
 
   #read(): number {

@@ -5,16 +5,17 @@
  * other documents are indexed again, and the whole segment is dropped. That is the only compaction.
  */
 import {Analysis} from '../document/analyse.ts'
-import {Failure, digestOfValues, type FieldValues} from '../document/extract.ts'
+import {Failure, type FieldValues} from '../document/extract.ts'
 import {VectorStore} from '../vector/vector-store.ts'
 import {NOT_FOUND, NameTable} from './name-table.ts'
 import {IndexSegment, ROW_BITS, ROW_MASK, type DocumentHead} from './segment.ts'
+import {RowTerms} from './row-terms.ts'
+import {digestOfValues} from '../document/digest.ts'
 import type {Meter, Work} from '../../json/meter.ts'
 import type {Schema} from '../schema/schema.ts'
 import type {Linker} from '../vector/linker.ts'
 
 const SEGMENT_BYTES = 32 * 1024 * 1024
-const POSTING_COST = 0.4
 const DOCUMENT_COST = 8
 
 export interface IndexOptions {
@@ -68,7 +69,7 @@ export class SearchIndex {
 
   /** Adds or replaces a document. Only one `put` may be under way, but `remove` may be called between its steps. */
   *put(head: DocumentHead, values: FieldValues | Failure, meter: Meter): Work {
-    const digest = values instanceof Failure ? Number.NaN : yield* digestOfValues(values, meter)
+    const digest = values instanceof Failure ? Number.NaN : yield* digestOfValues(values, this.#options.seed, meter)
     const old = this.#numbers.get(head.key)
     const home = old === NOT_FOUND ? null : this.#segmentOf(old)
     meter.spend(DOCUMENT_COST)
@@ -78,17 +79,17 @@ export class SearchIndex {
     const failure = values instanceof Failure ? values : yield* analysis.run(values)
     if (failure !== null) analysis = new Analysis(this.schema, meter)
     const segment = this.#openSegment()
-    let bytes = 0
-    for (const [term, positions] of analysis.terms) {
-      bytes += segment.postings.add(term, segment.rowCount, positions)
-      if (meter.spend(POSTING_COST + positions.length / 100)) yield meter.take()
-    }
+    const {postings} = segment
+    const bytesBefore = postings.bytes
+    const terms = new RowTerms(postings, this.schema, meter)
+    if (failure === null) yield* terms.write(segment.rowCount, values as FieldValues)
+    let bytes = postings.bytes - bytesBefore
     const number = (segment.slot << ROW_BITS) | segment.rowCount
     const outcome = failure ?? this.#addVectors(head.key, number, analysis)
     for (const [field, store] of this.vectors.entries())
       if (store) bytes += store.bytesPerVector * (analysis.numbers[field]?.length ?? 0)
-    this.remove(head.key)
-    segment.append(head, outcome?.isOfKv ? Number.NaN : digest, analysis, outcome, bytes)
+    if (old !== NOT_FOUND) this.remove(head.key)
+    segment.append(head, outcome?.isOfKv ? Number.NaN : digest, {analysis, terms, failure: outcome}, bytes)
     this.#numbers.add(head.key, number)
     this.#count(segment, number & ROW_MASK, 1)
   }

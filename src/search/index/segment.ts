@@ -6,6 +6,7 @@ import {Column, ListColumn, TextColumn} from '../columns.ts'
 import {addRow, type Bitmap} from './bitmap.ts'
 import {NAME_ENTRY_BYTES} from './name-table.ts'
 import {Postings} from './postings.ts'
+import type {RowTerms} from './row-terms.ts'
 import type {Analysis} from '../document/analyse.ts'
 import type {Failure} from '../document/extract.ts'
 import type {Field, Schema} from '../schema/schema.ts'
@@ -27,6 +28,13 @@ export interface DocumentHead {
   readonly changesAt: number
 }
 
+/** What a document's values have become. */
+export interface Row {
+  readonly analysis: Analysis
+  readonly terms: Pick<RowTerms, 'length' | 'topFrequency'>
+  readonly failure: Failure | null
+}
+
 export class IndexSegment {
   readonly slot: number
   readonly postings: Postings
@@ -35,7 +43,7 @@ export class IndexSegment {
   readonly digests = new Column(Float64Array)
   /** The memory that each row is charged with. 0: the row is dead. */
   readonly sizes = new Column(Int32Array)
-  /** `Analysis.length` and `topFrequency` of each row. Empty without text fields. */
+  /** `RowTerms.length` and `topFrequency` of each row. Empty without text fields. */
   readonly wordCounts = new Column(Float64Array)
   /** By field: numbers, points or the ids of vectors. */
   readonly lists: readonly (ListColumn | null)[]
@@ -74,7 +82,7 @@ export class IndexSegment {
    * Adds a row whose terms are in the postings already. `moreBytes`: the row's memory in the postings and in vector
    * stores.
    */
-  append(head: DocumentHead, digest: number, analysis: Analysis, failure: Failure | null, moreBytes: number): void {
+  append(head: DocumentHead, digest: number, {analysis, terms, failure}: Row, moreBytes: number): void {
     const row = this.rowCount
     let bytes = ROW_BYTES + moreBytes + this.keys.push(head.key)
     this.buckets.push(head.bucket)
@@ -88,8 +96,8 @@ export class IndexSegment {
       bytes += this.#sortTexts[field]?.push(text === undefined ? '' : `=${text}`) ?? 0
     }
     if (this.#hasText) {
-      this.wordCounts.push(analysis.length)
-      this.wordCounts.push(analysis.topFrequency)
+      this.wordCounts.push(terms.length)
+      this.wordCounts.push(terms.topFrequency)
       bytes += 16
     }
     if (failure === null) addRow(this.#ownLive(row), row)

@@ -7,6 +7,7 @@ import {charactersOf} from './words.ts'
 
 export interface Language {
   readonly name: string
+  readonly number: number
   /** The cost of indexing one word. */
   readonly wordCost: number
   readonly stemOf: (word: string) => string
@@ -23,12 +24,13 @@ const WITHOUT_STEMS = ['chinese', 'japanese', 'thai']
 
 export const ENGLISH: Language = {
   name: 'english',
-  wordCost: 0.7,
+  number: 0,
+  wordCost: 0.4,
   stemOf: (word) => (word.length > STEMMED_BYTES_MAX ? word : stem(word)),
 }
 
 /** A stemmer is loaded at its first use, because loading them all would slow every start and take 10 MB. */
-function stemmedLanguage(name: string): Language {
+function stemmedLanguage(name: string, place: number): Language {
   let library: {readonly stemmer: Stemmer} | undefined
   const stemOf: Stemmer = (word) => {
     const text = charactersOf(word)
@@ -38,14 +40,19 @@ function stemmedLanguage(name: string): Language {
     }
     return Buffer.from(library.stemmer(text)).toString('latin1') || word
   }
-  return {name, wordCost: 4, stemOf}
+  return {name, number: 1 + place, wordCost: 4, stemOf}
 }
 
 const LANGUAGES: ReadonlyMap<string, Language> = new Map(
   [
     ENGLISH,
     ...WITH_STEMS.map(stemmedLanguage),
-    ...WITHOUT_STEMS.map((name): Language => ({name, wordCost: 3, stemOf: (word) => word})),
+    ...WITHOUT_STEMS.map((name, place): Language => ({
+      name,
+      number: 1 + WITH_STEMS.length + place,
+      wordCost: 3,
+      stemOf: (word) => word,
+    })),
   ].map((language) => [language.name, language]),
 )
 
