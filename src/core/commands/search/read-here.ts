@@ -19,6 +19,8 @@ import type {Upkeep} from '../../storage/search/upkeep.ts'
 
 /** A request does this much of a first scan itself, and then leaves the rest to the background. */
 const BUILD_HELP_COST = 20_000
+/** Just under the 5 s after which redis-py and others give up, so that the client learns why it has no result. */
+const BUILD_WAIT_MS = 4_000
 const STEP_COST_MAX = 10_000
 const STEP_COST = 200
 
@@ -93,14 +95,15 @@ export function* withTimeout<Result>(
 }
 
 /**
- * Waits for as long as the build goes on, because LangGraph takes an error for an empty result. FT.INFO waits too,
- * unless the index is new: LangChain numbers its keys by the count of documents, and would overwrite some.
+ * Waits for the build for as long as a client would, because LangGraph takes an error for an empty result. FT.INFO
+ * waits too, unless the index is new: LangChain numbers its keys by the count of documents, and would overwrite some.
  */
-function* awaitBuild({job, upkeep, task, mayWait}: Reading): Steps {
+function* awaitBuild({engine, job, upkeep, task, mayWait}: Reading): Steps {
+  const until = engine.now + BUILD_WAIT_MS
   const isBuilding = (): boolean => !upkeep.isBuilt && !upkeep.isDropped && !upkeep.lacksRoom
   for (let helped = 0, cost; helped < BUILD_HELP_COST && isBuilding(); helped += cost) yield (cost = upkeep.step())
   if (task.takesUnbuilt && upkeep.isNew) return
-  if (mayWait) yield* job.waitWhile(isBuilding)
+  if (mayWait) yield* job.waitWhile(() => isBuilding() && engine.now < until)
   if (upkeep.isBuilt || upkeep.isDropped || (task.takesUnbuilt && upkeep.lacksRoom)) return
   const name = excerpt(upkeep.stored.name)
   if (upkeep.lacksRoom)

@@ -71,11 +71,11 @@ test('a query begins again if its documents are flushed or were too large to cop
 describe('during a long build', () => {
   const KEYS = 6_000
 
-  /** Lets a minute pass without background work, and then gives the reply. */
-  function slowly(s: Searcher, line: string): Plain {
+  /** Lets some time pass without background work, and then gives the reply. */
+  function slowly(s: Searcher, line: string, ms = 3_900): Plain {
     const {reply} = s.client.send(...line.split(' '))
     for (let i = 0; i < 1_000; i++) s.engine.parking.work(1_000)
-    s.subject.sleep(60_000)
+    s.subject.sleep(ms)
     s.engine.parking.work(1_000)
     s.subject.settle()
     return reply ?? s.client.answer()
@@ -83,10 +83,18 @@ describe('during a long build', () => {
 
   const countIn = (info: Plain): Plain | undefined => (info as Plain[])[(info as Plain[]).indexOf('num_docs') + 1]
 
-  test('a search waits until the end, because libraries take an error for an empty result', () => {
+  test('a search waits as long as a client would, because libraries take an error for an empty result', () => {
     const s = filled(KEYS, null)
     s.line('FT.CREATE idx SCHEMA t TEXT')
     expect(slowly(s, 'FT.SEARCH idx all LIMIT 0 0')).toEqual([KEYS])
+  })
+
+  test('a search that would wait longer says how far the build is', () => {
+    const s = filled(KEYS, null)
+    s.line('FT.CREATE idx SCHEMA t TEXT')
+    expect(slowly(s, 'FT.SEARCH idx all', 4_000)).toEqual({
+      error: expect.stringMatching(/^TRYAGAIN The index idx is being built, and is \d+ % done/),
+    })
   })
 
   test('FT.INFO shows the progress of a new index', () => {
