@@ -12,6 +12,7 @@ import {NO_TAG} from '../../base/database-tag.ts'
 import {SearchError} from '../../search/arguments.ts'
 import {parseSchema} from '../../search/schema/parse-schema.ts'
 import {FIELD_FLAGS} from '../../search/schema/schema.ts'
+import {STEMMED_BYTES_MIN} from '../../search/text/words.ts'
 import type {Address} from '../../base/address.ts'
 import type {StoredIndex, SynonymGroups} from '../../base/search/stored-index.ts'
 
@@ -25,6 +26,9 @@ const OPTIONS = [
   ['score_field', 'SCORE_FIELD', '__score'],
   ['payload_field', 'PAYLOAD_FIELD', '__payload'],
 ] as const
+
+/** The characters at which both kv and, by default, Valkey split words. */
+const PUNCTUATION = String.raw`,.<>{}[]"':;!@#$%^&*()-+=~/\|`
 
 export interface SourceIndexes {
   /** The `tag` of each index is the number of its database. */
@@ -60,10 +64,24 @@ export function definitionOf(reply: Reply): string[] {
     ...OPTIONS.flatMap(([name, option, none]) =>
       wordsOf(definition.get(name)).flatMap((value) => (value === none || value === '' ? [] : [option, value])),
     ),
+    ...textOptionsOf(info),
     ...counted('PREFIX', definition.get('prefixes')),
     ...counted('STOPWORDS', info.get('stopwords_list') ?? info.get('stop_words')),
     'SCHEMA',
     ...(isList(attributes) ? attributes : []).flatMap((one) => fieldOf(wordsOf(one))),
+  ]
+}
+
+/** Valkey's options for text. Those that kv cannot follow are passed on, so that FT.CREATE refuses them by name. */
+function textOptionsOf(info: ReadonlyMap<string | undefined, Reply>): string[] {
+  const [language = 'english'] = wordsOf(info.get('language'))
+  const [punctuation = PUNCTUATION] = wordsOf(info.get('punctuation'))
+  const [stemmedMin = `${STEMMED_BYTES_MIN}`] = wordsOf(info.get('min_stem_size'))
+  const splitsAlike = new Set(PUNCTUATION).isSubsetOf(new Set(punctuation)) && !/[\w\x80-\xff]/.test(punctuation)
+  return [
+    ...(language.toLowerCase() === 'english' ? [] : ['LANGUAGE', language]),
+    ...(splitsAlike ? [] : ['PUNCTUATION', punctuation]),
+    ...(Number(stemmedMin) === STEMMED_BYTES_MIN ? [] : ['MINSTEMSIZE', stemmedMin]),
   ]
 }
 

@@ -56,3 +56,13 @@ test.each<[string, Record<string, string>, Reply, string]>([
   const settings = await searchDefaults(source, {host: 'old', port: 1})
   expect(settings.map(([, value]) => value).join(' ')).toBe(values)
 })
+
+test("Valkey's options for text are taken over, or refused by name", () => {
+  const field = ['identifier', 't', 'attribute', 't', 'type', 'TEXT']
+  const schemaOf = (...options: string[]) => parseSchema(definitionOf(['attributes', [field], ...options] as Reply))
+  const usual = ['punctuation', String.raw`,.<>{}[]"':;!@#$%^&*()-+=~/\|?`, 'min_stem_size', '4', 'language', 'english']
+  expect(schemaOf(...usual)).toEqual(schemaOf())
+  expect(schemaOf('language', 'german').language.name).toBe('german')
+  expect(() => schemaOf('punctuation', '.,')).toThrow(/PUNCTUATION/)
+  expect(() => schemaOf('min_stem_size', '6')).toThrow(/MINSTEMSIZE/)
+})
