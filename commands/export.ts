@@ -16,7 +16,7 @@ import {requireNoFile} from '../src/datalog/rebuild/export-rdb.ts'
 import {writeIndexCommands} from '../src/tools/transfer/index-commands.ts'
 
 const NEEDS_MODULES =
-  'The file has JSON documents or Bloom filters. Only a server with their modules, such as Redis Stack, can load it.'
+  'The file has JSON documents, Bloom filters or suggestions. Only a server with their modules, such as Redis Stack, can load it.'
 const READERS = {redis: 'Redis 7.4 or later', valkey: 'Valkey 9 or later', drop: 'Redis 7.0 or later, and Valkey'}
 /** The number of databases that Redis has by default. */
 const USUAL_DATABASES = 16

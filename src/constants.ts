@@ -89,6 +89,9 @@ export const SEARCH_RESULT_BYTES_MAX = 128 * 1024 * 1024
 /** The open cursors on a node: their number for one index, and the memory of all. */
 export const SEARCH_CURSORS_MAX = 128
 export const SEARCH_CURSOR_BYTES_MAX = 256 * 1024 * 1024
+/** A suggestion of FT.SUGADD, and its payload. */
+export const SUGGESTION_BYTES_MAX = 1024
+export const SUGGESTION_PAYLOAD_BYTES_MAX = 1024 * 1024
 /** One layer of a Bloom filter, which is one string in Redis' files. */
 export const BLOOM_LAYER_BYTES_MAX = VALUE_BYTES_MAX
 /** The limits of a list that SORT stores. With many GETs, a short request could need more memory than any node has. */

@@ -10,8 +10,16 @@ export const MODULES: readonly {readonly name: string; readonly version: number;
 /** The names of their types, in TYPE and in Redis' files. */
 export const JSON_TYPE_NAME = 'ReJSON-RL'
 export const BLOOM_TYPE_NAME = 'MBbloom--'
+export const SUGGESTIONS_TYPE_NAME = 'trietype0'
+
+/** These types as people call them, by their names in TYPE. */
+export const MODULE_TYPES: ReadonlyMap<string, string> = new Map([
+  [JSON_TYPE_NAME, 'json'],
+  [BLOOM_TYPE_NAME, 'bloom'],
+  [SUGGESTIONS_TYPE_NAME, 'suggestions'],
+])
 
 /** The name of a type for people, from its name in TYPE. */
 export function shownType(name: string): string {
-  return name === JSON_TYPE_NAME ? 'json' : name === BLOOM_TYPE_NAME ? 'bloom' : name
+  return MODULE_TYPES.get(name) ?? name
 }

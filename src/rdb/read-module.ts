@@ -1,5 +1,5 @@
-/** Reads the values of RedisJSON, valkey-json and RedisBloom. Everything here throws an RdbError on bad bytes. */
-import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../base/modules.ts'
+/** Reads the values of RedisJSON, valkey-json, RedisBloom and RediSearch. Bad bytes throw an RdbError. */
+import {BLOOM_TYPE_NAME, JSON_TYPE_NAME, MODULE_TYPES, SUGGESTIONS_TYPE_NAME} from '../base/modules.ts'
 import {Meter, type Work} from '../json/meter.ts'
 import {compact} from '../json/text/compact.ts'
 import {JsonError, JsonLimitError} from '../json/tokens.ts'
@@ -8,12 +8,15 @@ import {RdbError, damaged} from './format.ts'
 import {textOfCbor} from './json-cbor.ts'
 import {textOfTree} from './json-tree.ts'
 import {readDouble, readEnd, readModuleId, readString, readUnsigned, skipItems} from './module-items.ts'
+import {SUGGESTION_BYTES_MAX, SUGGESTION_PAYLOAD_BYTES_MAX} from '../constants.ts'
 import type {RdbInput} from './input.ts'
 import type {Reading, ValueForm, ValueSink} from './value-sink.ts'
 
 /** The versions of their encodings that kv writes. */
 export const JSON_AS_TEXT = 3
 export const BLOOM_VERSION = 4
+export const SUGGESTIONS_WITH_PAYLOADS = 1
+const SUGGESTIONS_WITH_COUNTS = 2
 const JSON_AS_TREE = 0
 const JSON_AS_TEXT_WITH_INDEX = 2
 const JSON_AS_CBOR = 4
@@ -25,8 +28,10 @@ export function openModuleValue(input: RdbInput): ValueForm | string {
   if (name === BLOOM_TYPE_NAME && version === BLOOM_VERSION) return {type: name, read: readFilter}
   if (name === JSON_TYPE_NAME && JSON_VERSIONS.includes(version))
     return {type: name, read: (_, sink) => readDocument(input, sink, version)}
+  if (name === SUGGESTIONS_TYPE_NAME && version <= SUGGESTIONS_WITH_COUNTS)
+    return {type: name, read: (_, sink) => readSuggestions(input, sink, version)}
   skipItems(input)
-  if (name === JSON_TYPE_NAME || name === BLOOM_TYPE_NAME) return `module type ${name} in encoding ${version}`
+  if (MODULE_TYPES.has(name)) return `module type ${name} in encoding ${version}`
   return name === 'vectorset' ? 'vector set' : `module type ${name}`
 }
 
@@ -73,4 +78,20 @@ function* readFilter(input: RdbInput, sink: ValueSink): Reading {
   const problem = headProblem({options, expansion, layers})
   if (problem !== null) throw new RdbError('unsupported', `kv cannot hold a Bloom filter, because ${problem}`)
   sink.filterHead({options, expansion, layers})
+}
+
+/** Each string ends with a zero byte. */
+function* readSuggestions(input: RdbInput, sink: ValueSink, version: number): Reading {
+  const next = (): Buffer => Buffer.from(readString(input).view().subarray(0, -1))
+  for (let left = readUnsigned(input); left > 0; left--) {
+    const [text, score] = [next(), readDouble(input)]
+    const payload = version >= SUGGESTIONS_WITH_PAYLOADS ? next() : Buffer.alloc(0)
+    if (version >= SUGGESTIONS_WITH_COUNTS) readUnsigned(input)
+    if (text.includes(0)) damaged('a suggestion has a zero byte')
+    if (text.length > SUGGESTION_BYTES_MAX || payload.length > SUGGESTION_PAYLOAD_BYTES_MAX)
+      throw new RdbError('unsupported', 'a suggestion or its payload is too long for kv')
+    sink.suggestion(text, score, payload)
+    yield 2
+  }
+  readEnd(input)
 }

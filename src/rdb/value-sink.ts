@@ -62,6 +62,8 @@ export interface ValueSink {
   /** A Bloom filter is delivered as the bits of each layer, and then its head. */
   filterBits(layer: number, bits: Buffer): Reading
   filterHead(head: BloomHead): void
+  /** An entry of a dictionary of FT.SUGADD. */
+  suggestion(text: Buffer, score: number, payload: Buffer): void
   /** Reports that some data was lost in reading. `what` is a sentence for the user. */
   loss(what: string): void
 }

@@ -84,9 +84,20 @@ export const OP_NAMES: readonly string[] = [
 ]
 
 /** Types of keys that consist of parts, by their number in a record. */
-export const PART_TYPES: readonly string[] = ['none', 'list', 'set', 'sorted-set', 'stream', 'json', 'bloom']
+export const PART_TYPES: readonly string[] = [
+  'none',
+  'list',
+  'set',
+  'sorted-set',
+  'stream',
+  'json',
+  'bloom',
+  'suggestions',
+]
 /** The parts of these types are described in json/text/pieces.ts and core/storage/types/bloom/bloom-parts.ts. */
 export const PART_OF_JSON = 5
 export const PART_OF_BLOOM = 6
+/** From level 10 on. See search/suggest/entry.ts. */
+export const PART_OF_SUGGESTIONS = 7
 /** The highest type that this version supports. Records of a higher type are refused with an error that says so. */
-export const PART_TYPE_KNOWN = PART_OF_BLOOM
+export const PART_TYPE_KNOWN = PART_OF_SUGGESTIONS

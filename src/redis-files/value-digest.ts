@@ -109,6 +109,10 @@ export class ValueDigest implements rdb.ValueSink {
     this.#add(hashOf(options, ...layers.map(({items, capacity, hashes}) => `${items} ${capacity} ${hashes}`)))
   }
 
+  suggestion(text: Buffer, score: number, payload: Buffer): void {
+    this.#add(hashOf(0, text, String(score), payload))
+  }
+
   loss(): void {}
 }
 

@@ -6,7 +6,7 @@ import {isNamed} from './hints.ts'
 import {nextArgument, openTokens} from './syntax.ts'
 import {piecesOf, type Piece} from '../cli/input/command-line.ts'
 import {quoteWord} from '../resp/quote.ts'
-import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../base/modules.ts'
+import {BLOOM_TYPE_NAME, JSON_TYPE_NAME, SUGGESTIONS_TYPE_NAME} from '../base/modules.ts'
 import type {AdminCommand, Catalogue, Found} from './catalogue.ts'
 import type {CommandDocs} from './command-docs.ts'
 
@@ -43,6 +43,7 @@ const TYPES: Readonly<Record<string, string>> = {
   stream: 'stream',
   json: JSON_TYPE_NAME,
   bloom: BLOOM_TYPE_NAME,
+  suggestion: SUGGESTIONS_TYPE_NAME,
 }
 
 /** The candidates for the last word, and that word as it was typed. */

@@ -31,6 +31,7 @@ import type {MapEntry} from '../../src/core/cluster/map/entry.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 import type {TestServer} from '../support/server.ts'
 import {INDEXES_FIXTURE, INDEX_READS} from './indexes.ts'
+import {LEVEL_10_FIXTURE, LEVEL_10_READS} from './level-10.ts'
 
 const HERE = fileURLToPath(new URL('.', import.meta.url))
 
@@ -60,6 +61,7 @@ test.each(['log', 'kv.save'])('every type that 0.5 stored is opened whole: %s', 
 describe.each([
   ['JSON documents and Bloom filters', DOCUMENTS_FIXTURE, DOCUMENT_READS],
   ['search indexes', INDEXES_FIXTURE, INDEX_READS],
+  ['the records and definitions of level 10', LEVEL_10_FIXTURE, LEVEL_10_READS],
   ['records of many parts', PARTS_FIXTURE, PARTS_READS],
 ])('%s', (_, fixture, reads) => {
   test.each(['log', 'kv.save'])('they are opened whole: %s', async (name) => {

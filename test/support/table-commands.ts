@@ -42,6 +42,7 @@ export const FILLERS: readonly ((key: string) => string[][])[] = [
 export const MODULE_FILLERS: Readonly<Record<string, typeof FILLERS>> = {
   json: [(key) => [['JSON.SET', key, '$', '[1,"a",true,[1,2]]']]],
   bloom: [() => [], (key) => [['BF.ADD', key, 'x']]],
+  suggestion: [() => [], (key) => [['FT.SUGADD', key, 'a', '1']]],
 }
 
 export interface Documented {

@@ -16,7 +16,7 @@ export function replayExit(report: ReplayReport): 0 | 7 | 8 {
 /** The summary of what the replay has done. */
 export function replayLines(report: ReplayReport): string[] {
   const {written, expired, verified, summary, target, isDryRun} = report
-  const {strings, maps, lists, sets, sortedSets, streams, documents, filters, fields} = written
+  const {strings, maps, lists, sets, sortedSets, streams, documents, filters, dictionaries, fields} = written
   const more: readonly (readonly [count: number, noun: string])[] = [
     [lists, 'list'],
     [sets, 'set'],
@@ -24,6 +24,7 @@ export function replayLines(report: ReplayReport): string[] {
     [streams, 'stream'],
     [documents, 'JSON document'],
     [filters, 'Bloom filter'],
+    [dictionaries, 'suggestion list'],
   ]
   const others = more.map(([count, noun]) => (count > 0 ? `, ${counted(count, noun)}` : '')).join('')
   const kinds = `${counted(strings, 'string')}, ${formatCount(maps)} ${maps === 1 ? 'hash' : 'hashes'} with ${counted(fields, 'field')}${others}`

@@ -33,6 +33,7 @@ import {JSON_COMMANDS} from './json/json-commands.ts'
 import {BLOOM_COMMANDS} from './bloom/bloom-commands.ts'
 import type {CommandSpec} from '../execution/command/command.ts'
 import {SEARCH_COMMANDS} from './search/search-commands.ts'
+import {SUGGESTION_COMMANDS} from './search/suggestions.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...KEY_COMMANDS,
@@ -49,6 +50,7 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...GEO_COMMANDS,
   ...JSON_COMMANDS,
   ...BLOOM_COMMANDS,
+  ...SUGGESTION_COMMANDS,
   ...SEARCH_COMMANDS,
   ...SORT_COMMANDS,
   ...TRANSACTION_COMMANDS,

@@ -10,10 +10,19 @@ import {formatId, readId, readWideId} from '../../core/storage/types/stream/id.t
 import * as names from '../../core/storage/types/stream/part-name.ts'
 import {CONSUMER_BYTES, GROUP_BYTES, PART_OF_STREAM, isPart} from '../../core/storage/types/stream/part-value.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
-import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET, PART_TYPES, PART_OF_BLOOM, PART_OF_JSON} from '../../record/op.ts'
+import {
+  OP_PART_CUT,
+  OP_PART_DELETE,
+  OP_PART_SET,
+  PART_TYPES,
+  PART_OF_BLOOM,
+  PART_OF_JSON,
+  PART_OF_SUGGESTIONS,
+} from '../../record/op.ts'
 import {HEAD_BYTES} from '../../json/text/pieces.ts'
 import {decodeHead, readCount, totalOf} from '../../rdb/bloom-head.ts'
 import {HEAD_ID, ID_BYTES, ITEM_BYTES_AT, LAYER_SHIFT, isItem} from '../../core/storage/types/bloom/bloom-parts.ts'
+import {suggestionIn} from '../../search/suggest/entry.ts'
 
 /** A Buffer holds the user's bytes, and is valid as long as the record is. A string is text that kv generates. */
 export type Fact = string | number | Buffer | readonly Buffer[]
@@ -35,6 +44,7 @@ export function partFacts(record: RecordCursor): Facts {
 
 function nameFacts(type: number, part: Buffer): Facts {
   if (type === PART_OF_BLOOM) return {}
+  if (type === PART_OF_SUGGESTIONS) return {...suggestionIn(part)}
   if (type === PART_OF_LIST || type === PART_OF_JSON) return {label: readLabel(part, 0, part.length)}
   if (type !== PART_OF_STREAM) return {member: part}
   if (!names.isPartName(part, 0, part.length) || part[0] === names.HEAD) return {}

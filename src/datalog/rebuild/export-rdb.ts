@@ -56,7 +56,7 @@ export interface Exported {
   untagged: number
   /** Hashes whose fields have lost their expiries. */
   droppedExpiries: number
-  /** JSON documents and Bloom filters, which only a server with their modules loads. */
+  /** JSON documents, Bloom filters and suggestions, which only a server with their modules loads. */
   moduleKeys: number
   readonly libraries: number
   /** The commands that create the search indexes, which the file cannot hold. */

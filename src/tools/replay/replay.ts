@@ -158,6 +158,7 @@ class Run {
         streams: 0,
         documents: 0,
         filters: 0,
+        dictionaries: 0,
         fields: 0,
         bytes: 0,
         expiring: 0,

@@ -25,6 +25,7 @@ export interface ReplayReport {
     streams: number
     documents: number
     filters: number
+    dictionaries: number
     fields: number
     bytes: number
     expiring: number

@@ -192,6 +192,13 @@ const FILTER: Suite = {
   once: ['bf.mexists k [m#]', 'bf.scandump k 1', 'dump k', 'bf.madd k [new#]', 'bf.insert new capacity N items [m#]'],
 }
 
+const SUGGESTIONS: Suite = {
+  name: 'a dictionary of n suggestions',
+  data: ['ft.sugadd k m# #'],
+  each: ['ft.sugadd k new# 1', 'ft.suglen k', 'ft.sugdel k m#'],
+  once: ['ft.sugget k m', 'ft.sugget k m1 fuzzy', 'dump k'],
+}
+
 const INDEX: Suite = {
   name: 'a search index of n / 4 hashes',
   divisor: 4,
@@ -212,7 +219,7 @@ const INDEX: Suite = {
 }
 
 export const TYPE_SUITES: readonly Suite[] = [
-  ...[DOCUMENT, FILTER, INDEX],
+  ...[DOCUMENT, FILTER, SUGGESTIONS, INDEX],
   ...[STRING, HASH, EXPIRING_HASH, LIST, EQUAL_LIST, SET, SORTED_SET, GEO, HYPERLOGLOG, STREAM, GROUPS, CONSUMERS],
   {name: 'two strings of n / 2,000 numbers', data: ['append a #', 'append b @'], once: ['lcs a b'], divisor: 2000},
 ]

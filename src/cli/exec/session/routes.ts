@@ -15,7 +15,7 @@ export type Subject = 'keys' | 'index' | 'listing' | 'database' | 'numbered' | '
 
 const BY_NAME: readonly (readonly [RegExp, Subject])[] = [
   [/^(KEYS|SCAN|DBSIZE|RANDOMKEY|FT\._LIST) /, 'listing'],
-  [/^FT\./, 'index'],
+  [/^FT\.(?!SUG)/, 'index'],
   [/^(FLUSHDB|FLUSHALL|EVAL\w*|FCALL\w*|WAIT|WAITAOF|EXEC|P?SUBSCRIBE) /, 'database'],
   [/^(SELECT |SWAPDB |INFO KEYSPACE$)/, 'numbered'],
   [/^(CLUSTER|CLUSTERSCAN|LISTBUCKETS|REQUESTMOVE|DUMPBUCKET|BUCKETMOVED|READONLY|READWRITE|ASKING) /, 'cluster'],

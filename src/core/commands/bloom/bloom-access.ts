@@ -4,7 +4,7 @@
 import {encodeHead, headProblem, totalOf, type BloomHead} from '../../../rdb/bloom-head.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {ERR_WRONG_TYPE, type Context} from '../../execution/context.ts'
-import {TYPE_BLOOM, fullTypeOf} from '../../storage/keyspace/node.ts'
+import {TYPE_BLOOM, typeOf} from '../../storage/keyspace/node.ts'
 import {HEAD_ID, aimAtPage} from '../../storage/types/bloom/bloom-parts.ts'
 import {isKeyTooLong} from '../shared/arguments.ts'
 import {ItemProbe} from './item-probe.ts'
@@ -17,7 +17,7 @@ const EXCESS_MAX = 0.1
 export const probe = new ItemProbe()
 
 export function isFilter(c: Context, node: number): boolean {
-  return node !== 0 && fullTypeOf(c.keyspace.memory, node) === TYPE_BLOOM
+  return node !== 0 && typeOf(c.keyspace.memory, node) === TYPE_BLOOM
 }
 
 /** Takes the node of argument 1, or 0, and opens `probe` on it. False, with the error written, if it cannot be used. */

@@ -12,7 +12,7 @@ import {selfOf} from '../../execution/topology/view.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {scanBuckets} from '../generic/scan.ts'
 import {scanOptions} from '../generic/scan-options.ts'
-import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../../../base/modules.ts'
+import {MODULE_TYPES} from '../../../base/modules.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 import type {ScanOptions} from '../generic/scan-options.ts'
@@ -22,7 +22,7 @@ const CURSOR = /^(\w+)-(\{[^}]+\})-(\d{1,11})$/
 const TAG_CHARS = Buffer.from('0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz')
 /** A pattern whose hash tag comes before any wildcard matches keys of one bucket only. */
 const TAGGED_PATTERN = /^[^*?[\\{]*(\{[^*?[\\}]+\})/
-const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'stream', JSON_TYPE_NAME, BLOOM_TYPE_NAME]
+const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'stream', ...MODULE_TYPES.keys()]
 
 /**
  * By bucket, the first text of letters and digits that hashes to it. It is filled as far as needed; no tag has more

@@ -2,7 +2,7 @@
 import {matchesGlobAt} from '../../../base/glob.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {ownCursor} from '../database/cursor.ts'
-import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../../../base/modules.ts'
+import {MODULE_TYPES} from '../../../base/modules.ts'
 import type {Context} from '../../execution/context.ts'
 
 const STAR = 42
@@ -58,7 +58,7 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
       options.pattern = patternOf(c, ++i)
     } else if (c.is(i, 'TYPE') && hasNext && /^(|cluster|db)scan$/.test(name)) {
       const type = c.text(++i).toLowerCase()
-      options.type = [JSON_TYPE_NAME, BLOOM_TYPE_NAME].find((known) => known.toLowerCase() === type) ?? type
+      options.type = MODULE_TYPES.keys().find((known) => known.toLowerCase() === type) ?? type
     } else if (c.is(i, 'SLOT') && hasNext && name === 'clusterscan') {
       // CLUSTERSCAN parses this option itself.
       i++

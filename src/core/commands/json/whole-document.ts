@@ -9,7 +9,7 @@ import {HEAD_BYTES, PIECE_BYTES} from '../../../json/text/pieces.ts'
 import {CLOSE_ARRAY, JsonError, OPEN_ARRAY} from '../../../json/tokens.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {EVENT_MODULE} from '../../storage/changes/events.ts'
-import {TYPE_JSON, fullTypeOf} from '../../storage/keyspace/node.ts'
+import {TYPE_JSON, typeOf} from '../../storage/keyspace/node.ts'
 import {aimAtPiece} from '../../storage/types/json/json-type.ts'
 import {isKeyTooLong} from '../shared/arguments.ts'
 import type {Context} from '../../execution/context.ts'
@@ -30,7 +30,7 @@ function rootPath({request: {argc, buf, off, len}}: Context): number {
 export function getWhole(c: Context): boolean {
   const path = c.argc > 3 ? 0 : rootPath(c)
   const node = path === 0 ? 0 : c.lookup(1)
-  if (node === 0 || fullTypeOf(c.keyspace.memory, node) !== TYPE_JSON) return false
+  if (node === 0 || typeOf(c.keyspace.memory, node) !== TYPE_JSON) return false
   const piece = c.types.documents.onlyPiece(node)
   if (piece === null) return false
   const {out} = c
@@ -53,7 +53,7 @@ export function setWhole(c: Context): boolean {
   if (argc !== 4 || len[3]! > documents.pieceBytes || rootPath(c) === 0) return false
   if (isKeyTooLong(c, 1)) return true
   const node = c.lookup(1)
-  if (node !== 0 && (fullTypeOf(c.keyspace.memory, node) !== TYPE_JSON || documents.count(node) > 1)) return false
+  if (node !== 0 && (typeOf(c.keyspace.memory, node) !== TYPE_JSON || documents.count(node) > 1)) return false
   const {out} = parser
   if (!parse(buf, off[3]!, len[3]!) || out.length > HEAD_BYTES + documents.pieceBytes) return false
   c.effects.apply(aimAtPiece(c.changeOf(1, node, OP_PART_SET), 0, out.bytes, out.length))

@@ -13,7 +13,7 @@ import {noteDenial, userOf} from '../../execution/admission/guard.ts'
 import {NO_DATABASE} from '../../execution/command/database-indexes.ts'
 import {PARKED, type CommandPort, type Context} from '../../execution/context.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
-import {LEVEL_10} from '../../../base/feature-level.ts'
+import {levelRefusal} from '../shared/level.ts'
 import type {Schema} from '../../../search/schema/schema.ts'
 import type {Selector} from '../../execution/acl/selector.ts'
 import type {User} from '../../execution/acl/user.ts'
@@ -88,16 +88,10 @@ export function indexNamed(c: Context, name: string, missing: string): Upkeep {
   return upkeep
 }
 
-export function isAtLevel10({cluster}: CommandPort): boolean {
-  return cluster === null || cluster.map.level >= LEVEL_10
-}
-
 /** Throws a SearchError if the cluster may still have nodes that lack the feature. */
 export function requireLevel10(engine: CommandPort, feature: string): void {
-  if (!isAtLevel10(engine))
-    throw new SearchError(
-      `ERR ${feature} needs feature level ${LEVEL_10}: upgrade all nodes, then run kv cluster upgrade`,
-    )
+  const refusal = levelRefusal(engine, feature)
+  if (refusal !== null) throw new SearchError(refusal)
 }
 
 /** The client's error for an exception that a search has thrown. Rethrows an unexpected one. */

@@ -12,6 +12,7 @@ export const CATEGORIES = [
 const OF_GROUP: Partial<Record<CommandGroup, string>> = {
   'sorted-set': 'sortedset',
   generic: 'keyspace',
+  suggestion: 'search',
   transactions: 'transaction',
 }
 

@@ -46,6 +46,7 @@ export type CommandGroup =
   | 'json'
   | 'bloom'
   | 'search'
+  | 'suggestion'
   | 'generic'
   | 'transactions'
   | 'scripting'

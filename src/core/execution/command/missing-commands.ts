@@ -8,7 +8,6 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
     'arrays',
     'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',
   ],
-  ['suggestions', 'ft.sugadd ft.sugdel ft.sugget ft.suglen'],
   ['spelling correction', 'ft.spellcheck ft.dictadd ft.dictdel ft.dictdump'],
   ['FT.CONFIG: use CONFIG SET with search-timeout, search-default-dialect or search-default-scorer', 'ft.config'],
   [

@@ -5,7 +5,7 @@
  * copy starts over after a change.
  */
 import {Change, LongFrame, RecordWriter} from '../../../record/codec.ts'
-import {fullTypeOf} from './node.ts'
+import {typeOf} from './node.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Watcher} from '../changes/watches.ts'
 
@@ -91,7 +91,7 @@ export class LongValue {
     const {keyspace} = this.#effects
     const {bucket, key, keyLen} = this.#change
     const node = keyspace.find(bucket, keyspace.hash(key, 0, keyLen), key, 0, keyLen)
-    if (node === 0 || fullTypeOf(keyspace.memory, node) !== this.#type) return false
+    if (node === 0 || typeOf(keyspace.memory, node) !== this.#type) return false
     return keyspace.types.of(node).read(node, this.#change)
   }
 }

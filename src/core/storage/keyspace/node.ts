@@ -41,11 +41,9 @@ const FLAGS_OF_PART = TYPE_PART << TYPE_SHIFT
 export const FLAG_LARGE = 16
 /** Marks a string that APPEND or SETRANGE wrote, for which `OBJECT ENCODING` returns raw. */
 export const FLAG_RAW = 64
-/**
- * All 3-bit type codes are taken, so a Bloom filter's node has TYPE_JSON plus FLAG_RAW. Only `fullTypeOf` distinguishes
- * it from JSON.
- */
+/** All 3-bit type codes are taken, so these types have the code of a related type plus FLAG_RAW. */
 export const TYPE_BLOOM = TYPE_JSON | (FLAG_RAW >> TYPE_SHIFT)
+export const TYPE_SUGGESTIONS = TYPE_SORTED_SET | (FLAG_RAW >> TYPE_SHIFT)
 /** Always set in a live node, so that its flags are never 0. */
 export const FLAG_LIVE = 128
 /**
@@ -200,13 +198,8 @@ export function setFlags(memory: Memory, pointer: number, flags: number): void {
 
 /** The node's type, one of the TYPE_* codes. */
 export function typeOf(memory: Memory, pointer: number): number {
-  return (word(memory, pointer, WORD_FLAGS) & FLAGS_OF_TYPE) >> TYPE_SHIFT
-}
-
-/** As `typeOf`, but TYPE_BLOOM for a Bloom filter. */
-export function fullTypeOf(memory: Memory, pointer: number): number {
   const code = (word(memory, pointer, WORD_FLAGS) & (FLAGS_OF_TYPE | FLAG_RAW)) >> TYPE_SHIFT
-  return code === TYPE_BLOOM ? code : code & (FLAGS_OF_TYPE >> TYPE_SHIFT)
+  return code === FLAG_RAW >> TYPE_SHIFT ? TYPE_STRING : code
 }
 
 export function flagsOfType(type: number): number {

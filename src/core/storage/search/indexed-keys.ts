@@ -3,7 +3,7 @@ import {keyBucket} from '../../../base/crc16.ts'
 import {NO_TAG, tagBucket, tagPrefix} from '../../../base/database-tag.ts'
 import {latin1} from '../../../base/latin1.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
-import {TYPE_HASH, TYPE_JSON, fullTypeOf, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
+import {TYPE_HASH, TYPE_JSON, typeOf, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {bytesOfName} from './contents.ts'
 import type {Schema} from '../../../search/schema/schema.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
@@ -36,7 +36,7 @@ export class IndexedKeys {
     const length = this.#prefix.length + name.length
     this.bucket = this.onlyBucket >= 0 ? this.onlyBucket : keyBucket(bytes, 0, length)
     const node = keyspace.find(this.bucket, keyspace.hash(bytes, 0, length), bytes, 0, length)
-    return node !== 0 && fullTypeOf(keyspace.memory, node) === this.type ? node : 0
+    return node !== 0 && typeOf(keyspace.memory, node) === this.type ? node : 0
   }
 
   nameOf(node: number): string {

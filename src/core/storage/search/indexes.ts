@@ -6,7 +6,7 @@ import {ROW_BITS} from '../../../search/index/segment.ts'
 import {parseSchema} from '../../../search/schema/parse-schema.ts'
 import {SHARD_ROWS} from '../../../search/vector/vector-store.ts'
 import {prefixLength, tagOf} from '../../../base/database-tag.ts'
-import {fullTypeOf, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
+import {typeOf, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {Upkeep, type UpkeepOwner} from './upkeep.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {KeyWatcher} from '../keyspace/key-watcher.ts'
@@ -108,7 +108,7 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
 
   covering(node: number): readonly Upkeep[] {
     const {memory} = this.effects.keyspace
-    const ofType = this.#prefixes.child(fullTypeOf(memory, node))
+    const ofType = this.#prefixes.child(typeOf(memory, node))
     if (ofType === undefined) return NONE
     const bytes = pageBytes(memory, node)
     const from = keyOffset(memory, node)

@@ -50,7 +50,8 @@ export interface Compared {
 
 export interface ForeignType {
   /** The counter under which a replay's report counts keys of this type. */
-  readonly countedAs: 'strings' | 'maps' | 'lists' | 'sets' | 'sortedSets' | 'streams' | 'documents' | 'filters'
+  readonly countedAs:
+    'strings' | 'maps' | 'lists' | 'sets' | 'sortedSets' | 'streams' | 'documents' | 'filters' | 'dictionaries'
   /**
    * Creates the key, which must not have expired, on the other server with its expiry. `isFresh` means that the key
    * cannot exist there yet.

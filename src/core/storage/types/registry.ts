@@ -16,8 +16,17 @@ import {
   OP_SET,
   OP_SET_RANGE,
   PARTS_OF_HASH,
+  PART_OF_SUGGESTIONS,
 } from '../../../record/op.ts'
-import {TYPE_LIST, TYPE_HASH, TYPE_STRING, isLarge, fullTypeOf} from '../keyspace/node.ts'
+import {
+  TYPE_LIST,
+  TYPE_HASH,
+  TYPE_STRING,
+  isLarge,
+  typeOf,
+  TYPE_SORTED_SET,
+  TYPE_SUGGESTIONS,
+} from '../keyspace/node.ts'
 import {ListStore} from './list/list-store.ts'
 import {ListType} from './list/list-type.ts'
 import {HashStore} from './hash/hash-store.ts'
@@ -33,6 +42,8 @@ import {scanParts} from './scan-parts.ts'
 import {BloomStore} from './bloom/bloom-store.ts'
 import {BloomType} from './bloom/bloom-type.ts'
 import {JsonType} from './json/json-type.ts'
+import {PART_TYPE as PART_OF_SORTED_SET} from './sorted-set/member-record.ts'
+import {SuggestionsType} from './suggestions/suggestions-type.ts'
 import type {KeyType, PartVisitor} from './type.ts'
 import type {KeyStore} from '../keyspace/key-store.ts'
 
@@ -48,6 +59,7 @@ export class Types {
   readonly streams: StreamStore
   readonly documents: JsonType
   readonly filters: BloomStore
+  readonly suggestions: SortedSetStore
   readonly #keyspace: KeyStore
   readonly #parts = new PartsReader()
   /** `#all` has the types by TYPE_* code. `#ofPart` has them by their number in part records (PART_TYPES). */
@@ -59,7 +71,8 @@ export class Types {
     this.strings = new StringStore(keyspace)
     this.hashes = new HashStore(keyspace)
     this.lists = new ListStore(keyspace, TYPE_LIST)
-    this.sortedSets = new SortedSetStore(keyspace)
+    this.sortedSets = new SortedSetStore(keyspace, {type: TYPE_SORTED_SET, partType: PART_OF_SORTED_SET})
+    this.suggestions = new SortedSetStore(keyspace, {type: TYPE_SUGGESTIONS, partType: PART_OF_SUGGESTIONS})
     this.sets = new SetStore(keyspace)
     this.streams = new StreamStore(keyspace)
     this.documents = new JsonType(keyspace)
@@ -72,13 +85,14 @@ export class Types {
       new StreamType(keyspace, this.streams),
       this.documents,
       new BloomType(keyspace, this.filters, this.filters),
+      new SuggestionsType(keyspace, this.suggestions, this.suggestions.large),
     ]
     for (const type of [this.strings, ...this.#ofPart]) this.#all[type.code] = type
   }
 
   /** The type of a key's value. */
   of(node: number): KeyType {
-    return this.#all[fullTypeOf(this.#keyspace.memory, node)]!
+    return this.#all[typeOf(this.#keyspace.memory, node)]!
   }
 
   /** True if the value has so many parts that work on all of them must run in steps, as a job. */

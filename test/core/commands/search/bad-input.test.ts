@@ -43,7 +43,7 @@ test('requests past a limit, and features that kv lacks, are refused by name', (
     ['FT.CREATE x SCHEMA t TEXT PHONETIC dm:en', /not support PHONETIC/],
     ['FT.CREATE x SCHEMA s GEOSHAPE', /not support GEOSHAPE/],
     ['FT.CREATE x ON JSON SCHEMA $[ TEXT', /Invalid JSONPath/],
-    ['FT.SUGADD x y 1', /suggestions/],
+    ['FT.DICTADD x y', /spelling/],
     ['DBSEARCH x 0 ft.search *', /only for the nodes/],
   ]
   for (const [line, error, ...more] of cases) expect(s.line(line, ...more), line.slice(0, 60)).toEqual(failing(error))

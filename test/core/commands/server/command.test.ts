@@ -130,7 +130,7 @@ describe('COMMAND DOCS', () => {
 
   it('has the shape that redis-cli and the others read', () => {
     const groups = new Set(
-      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub scripting json bloom search'.split(
+      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub scripting json bloom search suggestion'.split(
         ' ',
       ),
     )

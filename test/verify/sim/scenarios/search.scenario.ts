@@ -99,6 +99,12 @@ function* partsAreJoined(stage: Stage): Script {
 const WORDS = ['lamp', 'lamps', 'desk', 'red', 'reading', 'green', 'light', 'old']
 const RANKED = ['lamp', 'red | desk green', 'l* ~old', '%lump% -red', 'w* | desk', '@g:{a | b} light']
 
+function randomQuery(random: Prng): string {
+  const pick = (list: readonly string[]): string => list[random.below(list.length)]!
+  const clause = (): string => pick(['#', '#', '#*', '%#%', '~#', '-#', '(# | #)']).replaceAll('#', () => pick(WORDS))
+  return [pick(WORDS), clause(), clause()].join(pick([' ', ' | ']))
+}
+
 /** Database 1 is ordinary, and gets the same documents. */
 function* ranksAlike(stage: Stage): Script {
   const {route, client, bucketOf} = yield* open(stage)
@@ -117,7 +123,7 @@ function* ranksAlike(stage: Stage): Script {
     yield* one.expect([writes.length])
   }
   const compare = function* (): Script {
-    for (const query of RANKED)
+    for (const query of [...RANKED, randomQuery(random), randomQuery(random), randomQuery(random)])
       for (const scorer of ['TFIDF', 'BM25STD', 'BM25STD.NORM']) {
         const request = ['FT.SEARCH', 'idx', query, 'NOCONTENT', 'WITHSCORES', 'SCORER', scorer, 'DIALECT', '2']
         ordinary.send(request)
@@ -130,6 +136,8 @@ function* ranksAlike(stage: Stage): Script {
   }
   yield* compare()
   stage.move(bucketOf('a'), route.entry)
+  yield* compare()
+  stage.lose(route.master, 'kill')
   yield* compare()
 }
 

@@ -18,6 +18,7 @@ import {LOAD_CHANGES_MAX} from '../../../../protocol/load.ts'
 import * as op from '../../../../record/op.ts'
 import {requireAllKeys} from '../../../execution/admission/guard.ts'
 import {ERR_SYNTAX} from '../../../execution/context.ts'
+import {partRefusal} from '../../shared/level.ts'
 import type {Effects} from '../../../storage/changes/effects.ts'
 import type {Context} from '../../../execution/context.ts'
 
@@ -61,7 +62,7 @@ function continuesKey(records: Buffer): boolean {
   return first !== undefined && first !== op.OP_SET && first !== op.OP_DELETE
 }
 
-export function recordsProblem({bucket}: Context, records: Buffer, changesMax: number): string | null {
+export function recordsProblem({bucket, engine}: Context, records: Buffer, changesMax: number): string | null {
   let problem: string | null = null
   let changes = 0
   const fault = walkFrames(records, new RecordCursor(), (record) => {
@@ -72,6 +73,7 @@ export function recordsProblem({bucket}: Context, records: Buffer, changesMax: n
     else if (keyBucket(buf, keyOff, keyLen) !== bucket) problem = 'a key is of another bucket'
     else if (isReceiptKey(buf, keyOff, keyLen)) problem = 'a key has a reserved name'
     else if (end > VALUE_BYTES_MAX) problem = 'a string is too long'
+    else problem ??= partRefusal(engine, record.op, record.type)?.slice('ERR '.length) ?? null
   })
   return fault ?? problem ?? (changes > changesMax ? `there are more than ${changesMax} changes` : null)
 }

@@ -10,6 +10,7 @@ import {startSteps, type Steps} from '../../../execution/running/generator-job.t
 import {LockedKey} from '../../../execution/running/locked-key.ts'
 import {storeLarge} from '../../shared/long-change.ts'
 import {payloadOf, type Payload} from './payloads.ts'
+import {partRefusal} from '../../shared/level.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {KeyType} from '../../../storage/types/type.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
@@ -81,16 +82,18 @@ class Restoration {
   *#check(): Steps<string | null> {
     const {types} = this.#engine.keyspace
     let isOneValue = true
+    let refusal: string | null = null
     const reading = this.#payload.read(this.#key.change, ({op, type, at, partLen, valueLen}) => {
       const made = types.madeBy(op, type)
       if (this.#parts++ === 0) this.#type = made
       isOneValue &&= made !== null && made === this.#type
       isOneValue &&= made!.parts !== null || (this.#parts === 1 && at === NO_EXPIRY)
+      refusal ??= partRefusal(this.#engine, op, type)
       this.#hasLive ||= at > this.#expiredAt
       this.#bytes += partLen + valueLen
     })
     const error = yield* this.#charge(reading, CHECK_COST)
-    return error ?? (this.#type !== null && isOneValue ? null : this.#payload.errorIfMalformed)
+    return error ?? (this.#type !== null && isOneValue ? refusal : this.#payload.errorIfMalformed)
   }
 
   *#buildLarge(): Steps {

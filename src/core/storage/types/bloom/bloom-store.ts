@@ -23,7 +23,7 @@ import {
   TABLE_POINTER_BYTES,
   TYPE_BLOOM,
   flagsOfType,
-  fullTypeOf,
+  typeOf,
   keyOffset,
   pageBytes,
   pageView,
@@ -100,7 +100,7 @@ export class BloomStore {
   apply(change: Change): number {
     let {node} = change
     if (change.op !== OP_PART_SET) return node
-    if (node === 0 || fullTypeOf(this.#keyspace.memory, node) !== TYPE_BLOOM) {
+    if (node === 0 || typeOf(this.#keyspace.memory, node) !== TYPE_BLOOM) {
       node = this.make(change, NO_EXPIRY)
       this.#keyspace.enterNode(change.bucket, change.node, node, change.hash)
     }

@@ -7,7 +7,7 @@ import {JSON_TYPE_NAME} from '../../../../base/modules.ts'
 import {PieceIndex, summaryOf} from '../../../../json/text/piece-index.ts'
 import {HEAD_BYTES, PIECE_BYTES} from '../../../../json/text/pieces.ts'
 import {OP_PART_SET, OP_PART_CUT, PART_OF_JSON} from '../../../../record/op.ts'
-import {TYPE_JSON, fullTypeOf, isLarge} from '../../keyspace/node.ts'
+import {TYPE_JSON, typeOf, isLarge} from '../../keyspace/node.ts'
 import {NO_EXPIRY} from '../../../../record/layout.ts'
 import {LabelledType} from '../list/labelled-type.ts'
 import {LABEL_BYTES, readLabel, writeLabel} from '../list/list-labels.ts'
@@ -71,7 +71,7 @@ export class JsonType extends LabelledType implements KeyType {
 
   #keptIndex(node: number): PieceIndex | undefined {
     const {memory} = this.#keyspace
-    return isLarge(memory, node) && fullTypeOf(memory, node) === TYPE_JSON
+    return isLarge(memory, node) && typeOf(memory, node) === TYPE_JSON
       ? this.#indexes.get(this.store.index(node))
       : undefined
   }

@@ -24,7 +24,7 @@ import {
   setExpireAt,
   setTable,
   tableOf,
-  fullTypeOf,
+  typeOf,
   valueLength,
   valueOffset,
   writeBytes,
@@ -120,7 +120,7 @@ export class ListStore {
   apply(change: Change): number {
     const {op, bucket} = change
     let {node} = change
-    if (node !== 0 && fullTypeOf(this.#memory, node) !== this.#type) {
+    if (node !== 0 && typeOf(this.#memory, node) !== this.#type) {
       // The key is a list on the master, so the value of another type here is stale: a record was lost.
       if (op !== OP_PART_SET) return node
       this.#keyspace.remove(bucket, node)

@@ -16,6 +16,8 @@ import {LABEL_GAP, PIECE_BYTES, PieceCutter} from '../../../../json/text/pieces.
 import {encodeHead, type BloomHead} from '../../../../rdb/bloom-head.ts'
 import {BLOOM_PAGE_BYTES, HEAD_ID, aimAtPage, pageId} from '../bloom/bloom-parts.ts'
 import {aimAtPiece} from '../json/json-type.ts'
+import {entryOf} from '../../../../search/suggest/entry.ts'
+import {aimAtEntry} from '../suggestions/suggestions-type.ts'
 import type {Span} from '../../../../rdb/span.ts'
 import type * as rdb from '../../../../rdb/value-sink.ts'
 import type {PartVisitor} from '../type.ts'
@@ -116,6 +118,10 @@ export class ChangeSink implements rdb.ValueSink {
 
   filterHead(head: BloomHead): void {
     this.#visit(aimAtPage(this.#change, HEAD_ID, encodeHead(head)))
+  }
+
+  suggestion(text: Buffer, score: number, payload: Buffer): void {
+    this.#visit(aimAtEntry(this.#change, entryOf({text, score, payload})))
   }
 
   #giveOfStream({bytes, length}: PartName, value: Buffer): void {

@@ -27,6 +27,7 @@ const RDB_TYPES: Readonly<Record<number, number>> = {
   [node.TYPE_STREAM]: rdb.TYPE_STREAM_2,
   [node.TYPE_JSON]: rdb.TYPE_MODULE,
   [node.TYPE_BLOOM]: rdb.TYPE_MODULE,
+  [node.TYPE_SUGGESTIONS]: rdb.TYPE_MODULE,
 }
 
 export interface WriteOptions {

@@ -12,7 +12,6 @@ import {
   FLAG_LIVE,
   TABLE_POINTER_BYTES,
   TYPE_PART,
-  TYPE_SORTED_SET,
   blockBytes,
   flagsOfType,
   isKeyOf,
@@ -36,7 +35,7 @@ import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {Dict} from '../../keyspace/dict.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
-import type {MemberVisitor} from './member-record.ts'
+import type {Codes, MemberVisitor} from './member-record.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const VALUE_BYTES = 2 * TABLE_POINTER_BYTES
@@ -44,6 +43,7 @@ const VALUE_BYTES = 2 * TABLE_POINTER_BYTES
 const FREE_NOW_MAX = 64
 
 export class LargeSortedSets {
+  readonly #codes: Codes
   readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #dict: Dict
@@ -53,7 +53,8 @@ export class LargeSortedSets {
   #picked = 0
   #pickedRank = 0
 
-  constructor(keyspace: KeyStore) {
+  constructor(keyspace: KeyStore, codes: Codes) {
+    this.#codes = codes
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
     this.#dict = keyspace.dict
@@ -188,14 +189,14 @@ export class LargeSortedSets {
   read(member: number, part: Change): void {
     const memory = this.#memory
     const bytes = pageBytes(memory, member)
-    aimAtMember(part, bytes, keyOffset(memory, member), keyLength(memory, member))
+    aimAtMember(part, bytes, keyOffset(memory, member), keyLength(memory, member), this.#codes.partType)
     part.setValue(bytes, valueOffset(memory, member), SCORE_BYTES)
   }
 
   /** Allocates an empty large sorted set for the change's key, not yet in any index. */
   make(change: Change): number {
     const {at} = change
-    const flags = flagsOfType(TYPE_SORTED_SET) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const flags = flagsOfType(this.#codes.type) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
     const set = this.#keyspace.makeNode(change, flags, VALUE_BYTES)
     if (at !== NO_EXPIRY) setExpireAt(this.#memory, set, at)
     return this.#begin(set)
@@ -203,7 +204,7 @@ export class LargeSortedSets {
 
   /** Like `make`, but takes the key and the expiry from the packed set `node`. */
   remake(node: number): number {
-    return this.#begin(this.#keyspace.remakeNode(node, flagsOfType(TYPE_SORTED_SET) | FLAG_LARGE, VALUE_BYTES))
+    return this.#begin(this.#keyspace.remakeNode(node, flagsOfType(this.#codes.type) | FLAG_LARGE, VALUE_BYTES))
   }
 
   #begin(set: number): number {

@@ -5,6 +5,11 @@ import type {Change} from '../../../../record/codec.ts'
 
 /** The type number of sorted sets in part records (PART_TYPES). */
 export const PART_TYPE = 3
+/** A type that is stored as a sorted set: its TYPE_* code, and its number in part records. */
+export interface Codes {
+  readonly type: number
+  readonly partType: number
+}
 export const SCORE_BYTES = 8
 
 /**
@@ -13,9 +18,9 @@ export const SCORE_BYTES = 8
 export type MemberVisitor = (bytes: Buffer, off: number, len: number, score: number, view?: DataView) => void
 
 /** Fills `part` with the record of this member, except for the score, which the caller sets. */
-export function aimAtMember(part: Change, bytes: Buffer, off: number, len: number): void {
+export function aimAtMember(part: Change, bytes: Buffer, off: number, len: number, type = PART_TYPE): void {
   part.op = OP_PART_SET
-  part.type = PART_TYPE
+  part.type = type
   part.setPart(bytes, off, len)
   part.at = NO_EXPIRY
 }

@@ -10,7 +10,6 @@
 import {equalBytes, viewOf} from '../../../../base/bytes.ts'
 import {OP_PART_DELETE, OP_PART_SET} from '../../../../record/op.ts'
 import {
-  TYPE_SORTED_SET,
   fitsValue,
   flagsOfType,
   isLarge,
@@ -41,7 +40,7 @@ import {
 import type {Change} from '../../../../record/codec.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
-import type {MemberVisitor} from './member-record.ts'
+import type {Codes, MemberVisitor} from './member-record.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const PACKED_MEMBERS_MAX = 128
@@ -56,16 +55,18 @@ export class SortedSetStore {
   readonly large: LargeSortedSets
   /** The score of the member that the last `get` found. */
   score = 0
+  readonly #codes: Codes
   readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #bound = new Bound()
   #packedMembersMax = PACKED_MEMBERS_MAX
   #packedBytesMax = PACKED_BYTES_MAX
 
-  constructor(keyspace: KeyStore) {
+  constructor(keyspace: KeyStore, codes: Codes) {
+    this.#codes = codes
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
-    this.large = new LargeSortedSets(keyspace)
+    this.large = new LargeSortedSets(keyspace, codes)
   }
 
   /**
@@ -136,7 +137,7 @@ export class SortedSetStore {
   apply(change: Change): number {
     const {op} = change
     let {node} = change
-    if (node !== 0 && typeOf(this.#memory, node) !== TYPE_SORTED_SET) {
+    if (node !== 0 && typeOf(this.#memory, node) !== this.#codes.type) {
       // The key is a sorted set on the master, so the value of another type here is stale: a record was lost.
       if (op !== OP_PART_SET) return node
       this.#keyspace.remove(change.bucket, node)
@@ -223,7 +224,7 @@ export class SortedSetStore {
     const scores = Buffer.allocUnsafe(count * SCORE_BYTES)
     let i = 0
     this.walk(node, 0, count, 1, (bytes, off, len, score) => {
-      aimAtMember(part, bytes, off, len)
+      aimAtMember(part, bytes, off, len, this.#codes.partType)
       scores.writeDoubleLE(score, i)
       part.setValue(scores, i, SCORE_BYTES)
       i += SCORE_BYTES
@@ -234,7 +235,7 @@ export class SortedSetStore {
   /** Fills `part` with the record of the member that it names. Returns false if there is no such member. */
   read(node: number, part: Change): boolean {
     if (!this.get(node, part.part, part.partOff, part.partLen)) return false
-    aimAtMember(part, part.part, part.partOff, part.partLen)
+    aimAtMember(part, part.part, part.partOff, part.partLen, this.#codes.partType)
     setScore(part, this.score)
     return true
   }
@@ -249,7 +250,7 @@ export class SortedSetStore {
 
   /** Creates an empty packed sorted set and enters it in the bucket's index. */
   #make(change: Change): number {
-    const fresh = this.#keyspace.makeNode(change, flagsOfType(TYPE_SORTED_SET), PACKED_HEADER)
+    const fresh = this.#keyspace.makeNode(change, flagsOfType(this.#codes.type), PACKED_HEADER)
     const at = valueOffset(this.#memory, fresh)
     pageBytes(this.#memory, fresh).fill(0, at, at + PACKED_HEADER)
     this.#keyspace.enterNode(change.bucket, 0, fresh, change.hash)
@@ -284,7 +285,7 @@ export class SortedSetStore {
       old.copyWithin(at + added, at + removed, start + used)
       setValueLength(memory, node, size)
     } else {
-      set = this.#keyspace.remakeNode(node, flagsOfType(TYPE_SORTED_SET), size)
+      set = this.#keyspace.remakeNode(node, flagsOfType(this.#codes.type), size)
       const to = valueOffset(memory, set)
       writeBytes(memory, set, to, old, start, at - start)
       writeBytes(memory, set, to + (at - start) + added, old, at + removed, start + used - at - removed)

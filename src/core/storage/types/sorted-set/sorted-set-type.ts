@@ -5,14 +5,15 @@ import {TableType} from '../table-type.ts'
 import {SCORE_BYTES, scoreIn} from './member-record.ts'
 import {ForeignSortedSet} from './sorted-set-foreign.ts'
 import type {Change} from '../../../../record/codec.ts'
+import type {ForeignType} from '../foreign.ts'
 import type {KeyType} from '../type.ts'
 import type {SortedSetStore} from './sorted-set-store.ts'
 
 export class SortedSetType extends TableType<SortedSetStore> implements KeyType {
-  readonly code = TYPE_SORTED_SET
-  readonly name = 'zset'
+  readonly code: number = TYPE_SORTED_SET
+  readonly name: string = 'zset'
   readonly likelyArgument = -1
-  readonly foreign: ForeignSortedSet = new ForeignSortedSet(this.keyspace.memory, this)
+  readonly foreign: ForeignType = new ForeignSortedSet(this.keyspace.memory, this)
   protected readonly digestStart = 11
 
   apply(change: Change): number {

@@ -1,0 +1,20 @@
+/** Keeps the features of level 10 off while the cluster may still have nodes that lack them. */
+import {LEVEL_10} from '../../../base/feature-level.ts'
+import {OP_PARTS, PART_OF_SUGGESTIONS, isPartOp} from '../../../record/op.ts'
+import type {CommandPort} from '../../execution/context.ts'
+
+export function isAtLevel10({cluster}: CommandPort): boolean {
+  return cluster === null || cluster.map.level >= LEVEL_10
+}
+
+/** The error for a use of the feature, or null if it is on. */
+export function levelRefusal(engine: CommandPort, feature: string): string | null {
+  if (isAtLevel10(engine)) return null
+  return `ERR ${feature} needs feature level ${LEVEL_10}: upgrade all nodes, then run kv cluster upgrade`
+}
+
+/** Like `levelRefusal`, for a record that comes from a file or a payload. */
+export function partRefusal(engine: CommandPort, op: number, type: number): string | null {
+  const isSuggestion = (isPartOp(op) || op === OP_PARTS) && type === PART_OF_SUGGESTIONS
+  return isSuggestion ? levelRefusal(engine, 'A dictionary of suggestions') : null
+}
