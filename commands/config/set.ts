@@ -7,6 +7,7 @@ import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {mayHavePassword} from '../../src/cli/input/secret-words.ts'
 import {KvError} from '../../src/errors.ts'
+import {queuesAtRisk, readDatabaseUse} from '../../src/cli/database/database-use.ts'
 
 export default class ConfigSet extends BaseCommand {
   static override summary = 'Change settings on all nodes.'
@@ -37,11 +38,14 @@ export default class ConfigSet extends BaseCommand {
     }
     if (words.length % 2 !== 0)
       throw new KvError('E_USAGE', 'Each name needs one value.', 'Put a value that has spaces in quotes.')
-    const nodes = await withCluster(flags, (link) => changeSettings(link, 'SET', words))
+    const [nodes, risks] = await withCluster(flags, async (link) => [
+      await changeSettings(link, 'SET', words),
+      names.includes('maxmemory-policy') ? queuesAtRisk(await readDatabaseUse(await link.state(), link)) : [],
+    ])
     const rows = rowsOf(nodes, ({name}) => names.includes(name))
     const {text, notes, document} = settingsView(rows, nodes, this.style)
     this.print(text)
-    for (const note of notes) this.note(note)
+    for (const note of [...notes, ...risks]) this.note(note)
     return document
   }
 }

@@ -1,4 +1,4 @@
-/** The engine's work between requests: timers, expiry, eviction, freeing, defragmentation and the steps of jobs. */
+/** The engine's work between requests: timers, expiry, eviction, compression, defragmentation and jobs. */
 import {warnOfBusyScripts} from './execution/cluster-wide/busy-ping.ts'
 import {Locality} from './execution/database/locality.ts'
 import type {CommandPort, Context} from './execution/context.ts'
@@ -11,6 +11,8 @@ const SHARE = 0.75
  * meanwhile.
  */
 const COPY_SHARE = 0.2
+/** Nothing waits for the compression of cold values, so its steps are short. */
+const COMPRESS_SHARE = 0.25
 
 interface BackgroundPort extends CommandPort {
   readonly clusterStats: CommandPort['clusterStats'] & {tick(): void}
@@ -30,7 +32,7 @@ export class Background {
   /** True if there is work now, or if keys will expire later. */
   get hasWork(): boolean {
     const {eviction, keyspace} = this.#engine
-    return this.#isBusyHere || this.#isCopying || eviction.isOver || keyspace.wheel.size > 0
+    return this.#isBusyHere || this.#isCopying || eviction.hasWork || keyspace.wheel.size > 0
   }
 
   get #isCopying(): boolean {
@@ -44,6 +46,7 @@ export class Background {
       engine.parking.hasWork ||
       engine.search.indexes.hasWork ||
       (engine.defrag.isBusy && !this.#isCopying) ||
+      engine.keyspace.compressor.isBusy ||
       engine.expiry.isBehind ||
       engine.tracking.isOver
     )
@@ -59,6 +62,8 @@ export class Background {
     if (tracking.owesKeys) tracking.tellOwed()
     keyspace.receipts.tick(unixMs)
     engine.faults.damaged.tick()
+    this.endLoans()
+    keyspace.compressor.tick()
     engine.defrag.tick()
     engine.search.tick()
     engine.waits.look('tick')
@@ -80,6 +85,12 @@ export class Background {
     if (this.hasWork) engine.host.requestWork()
   }
 
+  /** Compresses again the values that were restored only to be read. An undo log points at nodes, so it prevents that. */
+  endLoans(): void {
+    const {keyspace, effects} = this.#engine
+    if (keyspace.compressed.hasLoans && !effects.isTentative) keyspace.compressed.settle()
+  }
+
   /** Works on at most about `budget` keyspace nodes. Returns true if more work is ready now. */
   work(budget: number): boolean {
     const engine = this.#engine
@@ -97,14 +108,17 @@ export class Background {
     left -= left * SHARE - engine.expiry.work(engine.now, left * SHARE)
     left -= left * SHARE - engine.keyspace.collect(left * SHARE)
     left -= left * SHARE - engine.search.indexes.work(left * SHARE)
+    this.endLoans()
     const room = eviction.work(left)
-    const isEvicting = room >= 0 && eviction.isOver
+    const isEvicting = room >= 0 && eviction.hasWork
     if (room >= 0) left = room
+    left -= left * COMPRESS_SHARE - engine.keyspace.compressor.work(left * COMPRESS_SHARE)
     const hasMoreToCopy = engine.cluster?.work(budget * COPY_SHARE) ?? false
     // Do not defragment while buckets are copied away: they will free whole pages, so moving their keys is wasted.
     if (!this.#isCopying) engine.defrag.work(left)
     if (tracking.isOver) tracking.makeRoom()
     if (tracking.owesKeys) tracking.tellOwed()
+    this.endLoans()
     return this.#isBusyHere || hasMoreToCopy || isEvicting || isResting || owesAnswers
   }
 }

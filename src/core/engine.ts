@@ -91,6 +91,7 @@ import type {MemberInfo} from './cluster/map/member.ts'
 import {Search} from './execution/search/search.ts'
 import {Commits} from './execution/commit/commits.ts'
 import {Saves} from './execution/backup/saves.ts'
+import {DatabaseRules} from './cluster/reclaim/database-rules.ts'
 
 const FIRST_STEP_BUDGET = 1000
 /** The byte '-', with which every error reply begins. */
@@ -199,13 +200,16 @@ export class Engine {
     this.sentinel = new SentinelWatch(this, host)
     this.blocking = new Blocking(host, this.effects.watches, new FencedRequests(this))
     this.tracking = new Tracking(this, this.effects.watches)
-    const spare = (): boolean => this.cluster?.bucketRoles.stale.makeRoom() ?? false
-    this.eviction = new Eviction(this.effects, this.random.fork(), this.roles, this.pause, spare)
+    this.eviction = new Eviction(this, new DatabaseRules(this.keyspace, this.databases), this.random.fork())
     this.expiry = new Expiry(this.effects, this.roles, this.pause)
     this.defrag = new Defrag(this.keyspace)
     this.search = new Search(this)
     this.#context = new Context(this, this.effects)
     this.setTime(options.now)
+  }
+
+  dropSpareCopies(): boolean {
+    return this.cluster?.bucketRoles.stale.makeRoom() ?? false
   }
 
   get scripting(): Scripting<Context> {
@@ -299,6 +303,7 @@ export class Engine {
     if (session.replyMode !== REPLY_ON) this.#muteReply(context, start)
     this.keyspace.watcher?.catchUp()
     if (this.blocking.isReady) this.#serveBlocked(session)
+    if (this.keyspace.compressed.hasLoans) this.#background.endLoans()
     return context.verdict
   }
 
@@ -524,6 +529,7 @@ export class Engine {
   }
 
   #countInBucket({bucket, request, session, out, command}: Context, replyStart: number): void {
+    if (session.database !== NO_DATABASE) this.databases.of(session.database).requestCount++
     if (this.stats.hotKeys.isOn) this.stats.hotKeys.count(command, request)
     this.stats.buckets.count(bucket, request, session.replyMode === REPLY_ON ? out.pos - replyStart : 0)
   }

@@ -56,6 +56,7 @@ import {lacksPassword} from './security/password-guard.ts'
 import {openWhenLate, openWhileLoading, serve} from './lifecycle/until-serving.ts'
 import {loadSaved, whomToJoin} from './savefile/start-savefile.ts'
 import {discardUnfinishedLoad, noteLoadBegins, noteLoadEnded} from './lifecycle/unfinished-load.ts'
+import {usableMemory} from './runtime/process-facts.ts'
 import type {ShutdownOptions, ShutdownResult} from '../core/execution/host.ts'
 import type {NodeLog} from './log.ts'
 import type {NodeAddress, NodeOptions, RunningNode} from './options.ts'
@@ -275,6 +276,8 @@ async function shutDownFor(
 function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Engine {
   const engine = new Engine({nodeId, seed: randomBytes(4).readUInt32LE(), now: Date.now()}, host)
   beginSettings(engine, options)
+  // Other processes, such as the other nodes of `kv start`, need memory too.
+  engine.keyspace.compressor.systemBytes = usableMemory() / 2
   engine.databases.configuredCount = options.databases ?? DATABASES_DEFAULT
   engine.sentinel.settings = {
     names: options.sentinelNames ?? [],

@@ -16,7 +16,7 @@ export const HOLDS_ALL_BUCKETS: ReadonlySet<string> = new Set([
   ...INDEX_READS,
 ])
 /** These commands cover all buckets. */
-export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([...HOLDS_ALL_BUCKETS, 'swapdb'])
+export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([...HOLDS_ALL_BUCKETS, 'swapdb', 'bless|scan'])
 /**
  * These can wake a blocked client, because they add to a list, sorted set or stream, or can send a message. Each takes
  * effect after its connection's earlier requests, whatever their buckets.

@@ -18,6 +18,8 @@ export interface KeyHead {
   type: string
   /** Unix ms, or Infinity. */
   expireAt: number
+  /** BLESS protects it from eviction. */
+  isBlessed: boolean
 }
 
 export interface FileSink extends ValueSink {
@@ -45,7 +47,7 @@ export class RdbFileReader {
   constructor(input: RdbInput, sink: FileSink) {
     this.#input = input
     this.#sink = sink
-    this.#head = {db: 0, name: input.key, type: '', expireAt: Infinity}
+    this.#head = {db: 0, name: input.key, type: '', expireAt: Infinity, isBlessed: false}
   }
 
   /** A step is about 64 KB of the file. Throws an RdbError. */
@@ -103,6 +105,7 @@ export class RdbFileReader {
     if (this.key !== null) this.#sink.endKey()
     this.key = null
     this.#head.expireAt = Infinity
+    this.#head.isBlessed = false
   }
 
   #readOpcode(opcode: number): void {

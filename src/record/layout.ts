@@ -40,6 +40,8 @@ import {
   OP_RECEIPT,
   OP_SET,
   OP_SET_RANGE,
+  OP_BLESS,
+  OP_UNBLESS,
 } from './op.ts'
 
 /** Bytes of a record before its optional lengths: the smallest record (CLEAR, or DELETE of the empty key). */
@@ -88,6 +90,8 @@ shape(OP_PART_CUT, 0, FLAG_FIELD | FLAG_VALUE | FLAGS_OF_TYPE)
 shape(OP_SET_RANGE, FLAG_FIELD | FLAG_VALUE, 0)
 shape(OP_PARTS, FLAG_VALUE, FLAG_EXPIRE_AT | FLAGS_OF_TYPE)
 shape(OP_RECEIPT, FLAG_VALUE, 0)
+shape(OP_BLESS, 0, 0)
+shape(OP_UNBLESS, 0, 0)
 
 /**
  * A defect in bytes that came from outside. A fault is returned, never thrown. `offset` counts from the start of the

@@ -25,9 +25,11 @@
  *               EXPIRE_AT, if the record has an expiry |
  * | RECEIPT     | key, value               | no key changes: the bucket keeps the replies of a forwarded batch
  *                                          (receipt.ts), or the state of a transaction (intent.ts) |
+ * | BLESS       | key                      | key is never evicted, until UNBLESS, DELETE or CLEAR                |
+ * | UNBLESS     | key                      | key may be evicted                                                  |
  *
- * SET_RANGE exists from feature level 5 on, PARTS from level 7 on, RECEIPT from level 8 on. As a change, PARTS takes
- * one seq for each pair and carries the last of them.
+ * SET_RANGE exists from feature level 5 on, PARTS from level 7 on, RECEIPT from level 8 on, BLESS and UNBLESS from
+ * level 10 on. As a change, PARTS takes one seq for each pair and carries the last of them.
  *
  * The PART ops are for types whose values consist of parts, ordered by their bytes. A list's parts are order labels,
  * which leave room between two elements. The parts of a set or sorted set are members, and a sorted set's values are
@@ -50,8 +52,10 @@ export const OP_PART_CUT = 12
 export const OP_SET_RANGE = 13
 export const OP_PARTS = 14
 export const OP_RECEIPT = 15
+export const OP_BLESS = 16
+export const OP_UNBLESS = 17
 
-export const OP_MAX = OP_RECEIPT
+export const OP_MAX = OP_UNBLESS
 
 /** The type in a record of PARTS whose pairs are a hash's fields. */
 export const PARTS_OF_HASH = 0
@@ -81,6 +85,8 @@ export const OP_NAMES: readonly string[] = [
   'set-range',
   'parts',
   'receipt',
+  'bless',
+  'unbless',
 ]
 
 /** Types of keys that consist of parts, by their number in a record. */

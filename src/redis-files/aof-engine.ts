@@ -106,7 +106,7 @@ export class AofEngine {
   *giveKeys(reader: KeyReader): Generator<void> {
     const {keyspace, databases} = this.#engine
     const {memory, dict, types} = keyspace
-    const head = {db: 0, name: new Span(), type: '', expireAt: 0}
+    const head = {db: 0, name: new Span(), type: '', expireAt: 0, isBlessed: false}
     const give = (node: number): void => {
       const [bytes, from, length] = [pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node)]
       const tagBytes = prefixLength(bytes, from)
@@ -114,6 +114,7 @@ export class AofEngine {
       head.name.point(bytes, from + tagBytes, length - tagBytes)
       head.type = types.of(node).name
       head.expireAt = expireAt(memory, node)
+      head.isBlessed = keyspace.blessed.has(keyspace.bucketOf(node), node)
       reader.addStored(head, types.of(node), node)
     }
     for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {

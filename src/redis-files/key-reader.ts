@@ -10,7 +10,7 @@ import {DATABASES_MAX, KEY_BYTES_MAX} from '../constants.ts'
 import {ChangeSink} from '../core/storage/types/rdb/change-sink.ts'
 import {Span} from '../rdb/span.ts'
 import {Change, NO_EXPIRY, PartsPacker} from '../record/codec.ts'
-import {OP_EXPIRE_AT, OP_SET} from '../record/op.ts'
+import {OP_EXPIRE_AT, OP_SET, OP_BLESS} from '../record/op.ts'
 import {Findings} from './findings.ts'
 import type {KeyType} from '../core/storage/types/type.ts'
 import type {FileSink, KeyHead} from '../rdb/read-file.ts'
@@ -20,7 +20,8 @@ const AUX_FIELDS_MAX = 100
 export interface KeySink {
   /**
    * Receives each key's changes in turn, and may modify them. Each change has its key and bucket set. A key is either
-   * one SET, or MAP_SET, PART_SET and PARTS changes with an optional EXPIRE_AT. `isFirst`: the change begins a new key.
+   * one SET, or MAP_SET, PART_SET and PARTS changes with an optional EXPIRE_AT. BLESS may follow.
+   * `isFirst`: the change begins a new key.
    */
   write(change: Change, isFirst: boolean): void
   /** Announces roughly how many keys of this bucket follow. */
@@ -67,6 +68,7 @@ export class KeyReader extends ChangeSink implements FileSink {
   #place: Place | null = null
   #type = ''
   #expireAt = NO_EXPIRY
+  #isBlessed = false
   #parts = 0
   #expiredParts = 0
   #isFirst = true
@@ -131,6 +133,7 @@ export class KeyReader extends ChangeSink implements FileSink {
     this.#place = place
     this.#type = head.type
     this.#expireAt = head.expireAt
+    this.#isBlessed = head.isBlessed
     this.#parts = this.#expiredParts = 0
     this.#isFirst = true
   }
@@ -154,6 +157,8 @@ export class KeyReader extends ChangeSink implements FileSink {
       change.at = this.#expireAt
       this.#writer.write(change)
     }
+    change.op = OP_BLESS
+    if (this.#isBlessed) this.#writer.write(change)
     if (!place.counts) return
     findings.keys++
     findings.types[this.#type] = (findings.types[this.#type] ?? 0) + 1

@@ -16,7 +16,7 @@ const PIPELINE = 100
 const POOL_BYTES = 8_000_000
 
 /** The command, and the arguments after the key. Each call may give other values. */
-export type MakeRequest = () => readonly [command: string, ...afterKey: string[]]
+export type MakeRequest = () => readonly [command: string, ...afterKey: (string | Buffer)[]]
 
 interface Pipeline {
   readonly bytes: Buffer

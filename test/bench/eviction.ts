@@ -16,11 +16,11 @@ import {sum} from './processes.ts'
 import {requirePeer} from './programs.ts'
 import {Server} from './server.ts'
 import {withNodes} from './standalone/nodes.ts'
+import {zipf} from './zipf.ts'
 import type {NodeProcess, ProcessCluster} from '../e2e/support/processes.ts'
 import type {PartOptions} from './options.ts'
 
 const KEYS = 200_000
-const ZIPF_EXPONENT = 0.9
 const SMALL_EVERY = 10
 const VALUE = 'v'.repeat(200)
 const LIMIT = '6mb'
@@ -38,23 +38,6 @@ interface Result {
   readonly keys: number[]
   refused: number
   seconds: number
-}
-
-/** Gives key numbers; 0 is the most popular. Every call begins the same sequence. */
-function zipf(): () => number {
-  const random = new Prng(1)
-  const totals = new Float64Array(KEYS)
-  for (let i = 0, sum = 0; i < KEYS; i++) totals[i] = sum += (i + 1) ** -ZIPF_EXPONENT
-  return () => {
-    const target = (random.next32() / 2 ** 32) * totals[KEYS - 1]!
-    let low = 0
-    for (let high = KEYS - 1; low < high;) {
-      const middle = (low + high) >>> 1
-      if (totals[middle]! > target) high = middle
-      else low = middle + 1
-    }
-    return low
-  }
 }
 
 async function send(connection: RawConnection, requests: readonly Arg[][]): Promise<string[]> {
@@ -84,7 +67,7 @@ async function runLoad(port: number, seconds: number): Promise<Result> {
   const databases = [await rawConnection(port), await rawConnection(port)]
   await databases[1]!.call('SELECT', 1)
   const result: Result = {reads: [0, 0], hits: [0, 0], keys: [], refused: 0, seconds: 0}
-  const next = zipf()
+  const next = zipf(KEYS, new Prng(1))
   const batches = (seconds * READS_PER_SECOND) / BATCH
   const began = performance.now()
   for (let batch = 0; batch < batches; batch++) {
@@ -127,7 +110,9 @@ async function runKv(policy: string, seconds: number): Promise<Result> {
     await cluster.settled(2)
     if ((await replicaOfFirstDatabase(cluster)) !== replica) throw new Error('the replica of database 0 has moved')
     for (const {port} of cluster.nodes)
-      await withConnection(port, (admin) => admin.call('CONFIG', 'SET', 'maxmemory', LIMIT, 'maxmemory-policy', policy))
+      await withConnection(port, (admin) =>
+        admin.call('CONFIG', 'SET', 'maxmemory', LIMIT, 'maxmemory-policy', policy, 'compress-values', 'no'),
+      )
     result = await runLoad(cluster.nodes.slice(1).find((node) => node !== replica)!.standalonePort, seconds)
   })
   return result

@@ -37,6 +37,21 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['kills', 'only', 'peers'],
     load: async () => (await import('./applications/applications.ts')).runApplications,
   },
+  'compression memory': {
+    about: 'memory a key with values from public files, a minute after they were written',
+    flags: ['quick', 'keys', 'only', 'peers', 'kv', 'before'],
+    load: async () => (await import('./compression.ts')).runMemory,
+  },
+  'compression cpu': {
+    about: 'CPU of hot and of compressed keys, with and without compression',
+    flags: ['quick', 'rounds', 'kv'],
+    load: async () => (await import('./compression.ts')).runCpu,
+  },
+  'compression cache': {
+    about: 'the hit rate of LRU caches with the same limit',
+    flags: ['quick', 'peers', 'kv', 'before'],
+    load: async () => (await import('./compression.ts')).runCache,
+  },
   rdb: {
     about: 'the time to load an RDB file of 2 GB',
     flags: ['quick', 'rounds', 'size', 'only'],

@@ -16,6 +16,7 @@ import {
   valueLength,
   valueOffset,
   word,
+  isCompressed,
 } from '../../src/core/storage/keyspace/node.ts'
 import {DESCRIPTOR_BYTES} from '../../src/core/storage/keyspace/dict.ts'
 import {Change} from '../../src/record/codec.ts'
@@ -38,14 +39,21 @@ export function checkKeyspace(engine: Engine): void {
   const all: Sums = {bytes: 0, nodes: 0, expiring: 0}
   let keys = 0
   let expiringKeys = 0
+  let savedBytes = 0
   const occupied: number[] = []
+  const bytesOfBucket = new Map<number, number>()
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     if (keyspace.bucketCount(bucket) === 0) continue
     occupied.push(bucket)
-    const sums = checkTable(engine, keyspace.table(bucket), (node) => checkKey(engine, bucket, node, all))
+    const bytesBefore = all.bytes
+    const sums = checkTable(engine, keyspace.table(bucket), (node) => {
+      savedBytes += keyspace.compressed.savedBytesOf(node)
+      if (!isCompressed(keyspace.memory, node)) checkKey(engine, bucket, node, all)
+    })
     keys += sums.nodes
     expiringKeys += sums.expiring
     add(all, sums)
+    bytesOfBucket.set(bucket, all.bytes - bytesBefore)
   }
   expect(keyspace.keyCount).toBe(keys)
   expect(keyspace.expiringCount).toBe(expiringKeys)
@@ -53,6 +61,9 @@ export function checkKeyspace(engine: Engine): void {
   if (keyspace.hasGarbage) return
   expect(keyspace.wheel.size).toBe(all.expiring)
   expect(keyspace.memory.usedBytes).toBe(emptyBytes() + all.bytes)
+  expect(keyspace.compressed.savedBytes).toBe(savedBytes)
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++)
+    equal(keyspace.bucketBytes.of(bucket), bytesOfBucket.get(bucket) ?? 0)
 }
 
 /** No table has a name twice, and each hint of the look-ahead leads to a node that is still in its table. */
@@ -171,7 +182,9 @@ export function contents(engine: Engine): Record<string, PlainKey> {
         const key = latin1(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
         keys[key] = {
           at: expireAt(memory, node),
-          value: types.of(node).parts === null ? text(engine, node) : fields(engine, node),
+          value: keyspace.compressed.reading(bucket, node, (plain) =>
+            (types.of(plain).parts === null ? text : fields)(engine, plain),
+          ),
         }
       })
     }

@@ -23,6 +23,8 @@ export interface KeySum {
   bytes: number
   keysWithoutTtl: number
   bytesWithoutTtl: number
+  /** The bytes that compression saves. Nodes of 0.9 do not report them. */
+  savedBytes?: number
 }
 
 export interface NamedKey {
@@ -65,7 +67,7 @@ export interface HotKeyReport {
 }
 
 export function emptySum(): KeySum {
-  return {keys: 0, bytes: 0, keysWithoutTtl: 0, bytesWithoutTtl: 0}
+  return {keys: 0, bytes: 0, keysWithoutTtl: 0, bytesWithoutTtl: 0, savedBytes: 0}
 }
 
 export function isKeyQuery(value: unknown): value is KeyQuery {

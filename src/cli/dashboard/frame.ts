@@ -24,6 +24,8 @@ export interface FrameNode {
   readonly p99Us: number | null
   readonly memoryBytes: number | null
   readonly memoryMaxBytes: number | null
+  /** The memory that compression saves. */
+  readonly savedBytes: number | null
   readonly keys: number | null
   readonly clients: number | null
   /** The share of one core. */
@@ -61,6 +63,12 @@ export interface FrameDatabase {
   readonly master: string
   readonly replicas: readonly string[]
   readonly keys: number | null
+  readonly bytes: number
+  /** 0: none. */
+  readonly maxBytes: number
+  /** Since each node started. */
+  readonly requests: number
+  readonly evictions: number
 }
 
 export interface FrameIndex {

@@ -27,6 +27,7 @@ import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {Problem} from '../check/problem.ts'
 import {readAccess, type ConnectFlags} from '../connection/connect.ts'
 import {readIndexes} from './indexes.ts'
+import {addUpDatabases, type DatabaseUse} from '../database/database-use.ts'
 
 const LOOK_MS = 1_000
 const ASK_TIMEOUT_MS = 1_000
@@ -38,6 +39,7 @@ const NO_BACKUP: LastBackup = {time: null, hasFailed: false}
 
 interface Details extends Pick<Frame, 'slowLog' | 'indexes'> {
   readonly databases: readonly DatabaseRow[] | undefined
+  readonly uses: ReadonlyMap<number, DatabaseUse>
   readonly problems: readonly Problem[]
   readonly notes: readonly string[]
 }
@@ -53,7 +55,7 @@ export class Observer {
   #events: readonly HistoryEvent[] = []
   #eventsProblem = ''
   #backup = NO_BACKUP
-  #details: Details = {problems: [], notes: [], databases: undefined, slowLog: [], indexes: []}
+  #details: Details = {problems: [], notes: [], databases: undefined, uses: new Map(), slowLog: [], indexes: []}
   /** When the details were last asked for, and the statuses of the nodes at that time. */
   #detailed = {atMs: Number.NEGATIVE_INFINITY, statuses: ''}
 
@@ -121,7 +123,7 @@ export class Observer {
           to: nameIn(state, to),
           count,
         })) ?? [],
-      databases: state && databasesOf(state, this.#details.databases),
+      databases: state && databasesOf(state, this.#details),
       events: this.#eventsProblem || this.#events,
       slowLog: this.#details.slowLog,
       indexes: this.#details.indexes,
@@ -156,6 +158,9 @@ export class Observer {
     const reading = Promise.all([
       checkMembers(state, this.link, this.#flags).then(keep),
       listDatabases(state, this.link).then((databases) => keep({databases})),
+      Promise.all(state.members.map(({id}) => this.#poller.send(id, ['INFO', 'databases']))).then((replies) =>
+        keep({uses: addUpDatabases(replies)}),
+      ),
       readSlowLog(this.#poller, state.members).then((slowLog) => keep({slowLog})),
       readIndexes(this.#poller, state).then((indexes) => keep({indexes})),
     ])
@@ -175,17 +180,23 @@ function nameIn(state: ClusterState, id: string | null): string {
 }
 
 /**
- * Only the numbers of keys come from the rows. Masters and replicas come from the newer state, so that they agree with
+ * Only the figures come from the details. Masters and replicas come from the newer state, so that they agree with
  * the rest of the frame.
  */
-function databasesOf(state: ClusterState, rows: Details['databases']): Frame['databases'] {
+function databasesOf(state: ClusterState, {databases: rows, uses}: Details): Frame['databases'] {
   if (!rows) return null
   const shown = rows.filter(({db, kind, keys}) => db === 0 || kind !== 'ordinary' || keys !== 0)
   return shown.map(({db, keys}) => {
     const {bucket, master, replicas} = placeOf(state, db)
+    const {bytes = 0, maxBytes = 0, requests = 0, evictions = 0} = uses.get(db) ?? {}
+    const figures = {db, keys, bytes, maxBytes, requests, evictions}
     if (bucket === null)
-      return {db, master: 'spread over all', replicas: Array.from({length: state.wantedCopies - 1}, () => 'any'), keys}
-    return {db, master: nameIn(state, master), replicas: replicas.map((id) => nameIn(state, id)), keys}
+      return {
+        ...figures,
+        master: 'spread over all',
+        replicas: Array.from({length: state.wantedCopies - 1}, () => 'any'),
+      }
+    return {...figures, master: nameIn(state, master), replicas: replicas.map((id) => nameIn(state, id))}
   })
 }
 
@@ -195,8 +206,17 @@ function requestsOf({opsPerSecond, commands}: TopNode): number | null {
 }
 
 function nodeOf(node: TopNode, state: ClusterState): FrameNode {
-  const {id, address, role, status, masters, copies, p99Us, memoryBytes, memoryMaxBytes, keys, clients} = node
-  const statistics = {requestsPerSecond: requestsOf(node), p99Us, memoryBytes, memoryMaxBytes, keys, clients}
+  const {id, address, role, status, masters, copies, p99Us, memoryBytes, memoryMaxBytes, savedBytes, keys, clients} =
+    node
+  const statistics = {
+    requestsPerSecond: requestsOf(node),
+    p99Us,
+    memoryBytes,
+    memoryMaxBytes,
+    savedBytes,
+    keys,
+    clients,
+  }
   const load = {cpuShare: node.cpuShare, diskBytes: node.diskBytes, replicationLagBytes: node.replicationLagBytes}
   return {id, address, slot: memberById(state, id)!.slot, role, status, masters, copies, ...statistics, ...load}
 }

@@ -7,6 +7,7 @@ import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 import {readClusterKeys} from '../keys/cluster-keys.ts'
 import {KeyMerger} from '../keys/key-totals.ts'
 import {renderTable, type Column} from '../output/table.ts'
+import {limitText, type DatabaseUse} from './database-use.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 import type {DatabaseKind, DatabaseRow} from '../cluster/databases.ts'
 import type {Progress} from '../output/progress.ts'
@@ -18,6 +19,12 @@ export interface DatabaseFacts {
   /** Null: not known. */
   readonly keys: number | null
   readonly bytes: number | null
+  /** 0: none. */
+  readonly maxBytes: number
+  /** Null if no node has used the database. */
+  readonly policy: string | null
+  readonly requests: number
+  readonly evictions: number
   /** Addresses of the nodes that hold the database. For an ordinary database the master is first. */
   readonly nodes: readonly string[]
 }
@@ -27,6 +34,10 @@ const COLUMNS: readonly Column[] = [
   {title: 'KIND'},
   {title: 'KEYS', align: 'right'},
   {title: 'MEMORY', align: 'right'},
+  {title: 'LIMIT', align: 'right', rank: 2},
+  {title: 'POLICY', rank: 3},
+  {title: 'REQUESTS', align: 'right', rank: 5},
+  {title: 'EVICTED', align: 'right', rank: 4},
   {title: 'NODES', rank: 1},
 ]
 
@@ -52,24 +63,28 @@ export async function memoryOfDatabases(
 export function describeDatabases(
   state: ClusterState,
   rows: readonly DatabaseRow[],
-  memory: ReadonlyMap<number, number> | null,
+  uses: ReadonlyMap<number, DatabaseUse>,
+  hasMemory: boolean,
 ): DatabaseFacts[] {
   return rows.map(({db, kind, keys, master, replicas}) => {
     const own = [master, ...replicas].flatMap((id) => memberById(state, id) ?? [])
     const members = kind === 'spread' ? state.members.filter(({copies}) => copies > 0) : own
-    return {db, kind, keys, bytes: memory && (memory.get(db) ?? 0), nodes: members.map(addressOf)}
+    const {bytes = 0, maxBytes = 0, policy = null, requests = 0, evictions = 0} = uses.get(db) ?? {}
+    const figures = {bytes: hasMemory ? bytes : null, maxBytes, policy, requests, evictions}
+    return {db, kind, keys, ...figures, nodes: members.map(addressOf)}
   })
 }
 
 /** Empty ordinary databases other than db0 are counted and not listed. */
 export function kindsTable(databases: readonly DatabaseFacts[], style: ChalkInstance, width: number): string {
   const rows = databases
-    .filter(({db, kind, keys}) => db === 0 || kind !== 'ordinary' || keys !== 0)
-    .map(({db, kind, keys, bytes, nodes}) => [
+    .filter(({db, kind, keys, maxBytes}) => db === 0 || kind !== 'ordinary' || keys !== 0 || maxBytes > 0)
+    .map(({db, kind, keys, bytes, maxBytes, policy, requests, evictions, nodes}) => [
       `db${db}`,
       kind,
       keys === null ? '?' : formatCount(keys),
       bytes === null ? '-' : formatBytes(bytes),
+      ...[limitText(maxBytes), policy ?? '-', formatCount(requests), formatCount(evictions)],
       kind === 'spread' ? `all ${nodes.length}` : nodes.join(' ') || style.red('lost'),
     ])
   const empty = databases.length - rows.length

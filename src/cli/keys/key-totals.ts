@@ -77,6 +77,7 @@ function addTo(total: KeySum, sum: KeySum): void {
   total.bytes += sum.bytes
   total.keysWithoutTtl += sum.keysWithoutTtl
   total.bytesWithoutTtl += sum.bytesWithoutTtl
+  total.savedBytes = (total.savedBytes ?? 0) + (sum.savedBytes ?? 0)
 }
 
 /** In whole bytes. */

@@ -72,7 +72,8 @@ function summary({total, bytesWithReplicas = 0}: KeysResult, style: ChalkInstanc
   const replicas = bytesWithReplicas > total.bytes + 1 ? `, and ${formatBytes(bytesWithReplicas)} with replicas` : ''
   const [keys, bytes] = [percent(total.keysWithoutTtl, total.keys), percent(total.bytesWithoutTtl, total.bytes)]
   const head = style.bold(`${counted(total.keys, 'key')} in ${formatBytes(total.bytes)} of memory`)
-  return `${head}${replicas}.\nWithout a TTL: ${keys} of the keys, ${bytes} of the memory.`
+  const saving = total.savedBytes ? ` Compression saves ${formatBytes(total.savedBytes)} in each copy.` : ''
+  return `${head}${replicas}.${saving}\nWithout a TTL: ${keys} of the keys, ${bytes} of the memory.`
 }
 
 function sumCells({keys, bytes, bytesWithoutTtl}: KeySum, total: KeySum): string[] {

@@ -1,14 +1,9 @@
 /** Values of `kv node start` that need more checking than the flag parser does. */
 import {isIP} from 'node:net'
-import {totalmem} from 'node:os'
 import {KvError} from '../../errors.ts'
 import {amountOf} from '../framework/flags.ts'
+import {usableMemory} from '../../node/runtime/process-facts.ts'
 import type {NodeOptions} from '../../node/options.ts'
-
-/** The limit of the process's container or cgroup, or else the memory of the machine. */
-function usableMemory(): number {
-  return Math.min(process.constrainedMemory() || Infinity, totalmem())
-}
 
 /** A size, or a share of the memory, in bytes. Errors: E_USAGE. */
 export function memoryLimit(flag: string, text: string, usableBytes = usableMemory()): number {

@@ -26,6 +26,8 @@ export interface TopNode {
   readonly p50Us: number | null
   readonly p99Us: number | null
   readonly memoryBytes: number | null
+  /** The memory that compression saves. */
+  readonly savedBytes: number | null
   readonly memoryMaxBytes: number | null
   readonly clients: number | null
   /** The share of one core. */
@@ -97,7 +99,7 @@ function nodeOf(state: ClusterState, member: MemberState, before: TopModel | nul
 const NO_RATES = {opsPerSecond: null, p50Us: null, p99Us: null, cpuShare: null, commands: []} as const
 const UNKNOWN = {
   ...NO_RATES,
-  ...{memoryBytes: null, memoryMaxBytes: null, clients: null, keys: null, replicationLagBytes: null},
+  ...{memoryBytes: null, savedBytes: null, memoryMaxBytes: null, clients: null, keys: null, replicationLagBytes: null},
   ...{logLagBytes: null, logLagSeconds: null, uptimeSeconds: null, version: null, diskBytes: null},
 } as const
 
@@ -105,6 +107,7 @@ function figuresOf({figures}: NodeWords) {
   const number = (name: string): number => Number(figures.get(name) ?? 0)
   return {
     memoryBytes: number('used_memory'),
+    savedBytes: number('kv_compression_saved_bytes'),
     memoryMaxBytes: number('maxmemory'),
     clients: number('connected_clients'),
     keys: keysOf(figures),

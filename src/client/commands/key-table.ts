@@ -5,6 +5,7 @@
 export const KEY_TABLE = [
   {names: 'bf.card bf.exists bf.info bf.mexists bf.scandump bitcount bitfield_ro bitpos digest dump', isRead: true},
   {names: 'bitop', first: 2, last: -1},
+  {names: 'bless pfdebug xgroup', first: 2, last: 2},
   {names: 'blmove brpoplpush', last: 2, secondsAt: -1},
   {names: 'blmpop bzmpop', first: 0, last: 0, countAt: 2, secondsAt: 1},
   {names: 'blpop brpop bzpopmax bzpopmin', last: -2, secondsAt: -1},
@@ -25,7 +26,6 @@ export const KEY_TABLE = [
   {names: 'migrate', first: 3, last: 3},
   {names: 'mset msetnx', last: -1, step: 2},
   {names: 'msetex', first: 0, last: 0, step: 2, countAt: 1},
-  {names: 'pfdebug xgroup', first: 2, last: 2},
   {names: 'sintercard zdiff zinter zintercard zunion', first: 0, last: 0, countAt: 1, isRead: true},
   {names: 'sismember smembers smismember sort_ro srandmember sscan strlen substr ttl type xlen xpending', isRead: true},
   {names: 'xrange xrevrange zcard zcount zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore', isRead: true},

@@ -9,7 +9,7 @@ import type {Database, Databases} from './database/databases.ts'
 import type {TagUsage} from './database/tag-usage.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX, VALUE_BYTES_MAX} from '../../constants.ts'
-import {expireAt} from '../storage/keyspace/node.ts'
+import {expireAt, isCompressed} from '../storage/keyspace/node.ts'
 import {PREFETCH_MAX} from '../storage/keyspace/prefetch.ts'
 import {EVENT_MISS} from '../storage/changes/events.ts'
 import type {Effects} from '../storage/changes/effects.ts'
@@ -23,6 +23,7 @@ import {IS_WRITE, type Command} from './command/command.ts'
 import {parseInt64, parseSafeInteger} from '../../base/numbers.ts'
 import {Request} from '../../resp/request.ts'
 import {NO_DATABASE} from './command/database-indexes.ts'
+import {NO_TAG} from '../../base/database-tag.ts'
 import type {ClusterPort, DataPort, ServerPort} from './ports.ts'
 import type {Scripting} from './script/scripting.ts'
 import type {Restrictions} from './acl/restrictions.ts'
@@ -149,6 +150,11 @@ export class Context {
     return index === NO_DATABASE ? null : this.engine.databases.of(index)
   }
 
+  /** The tag of the selected database, or NO_TAG on the cluster port. */
+  get tag(): number {
+    return this.database?.tag ?? NO_TAG
+  }
+
   /** The length of the database's prefix, which begins each key and is hidden from the client. */
   get tagBytes(): number {
     return this.database?.prefix.length ?? 0
@@ -163,6 +169,13 @@ export class Context {
   /** Returns the node of the key in argument `i`, or 0 if the key does not exist. An expired key is deleted first. */
   lookup(i: number, hash = this.#hashOf(i)): number {
     const node = this.peek(i, hash)
+    if (node !== 0 && !this.session.isNoTouch) this.keyspace.usage.touch(node)
+    return node
+  }
+
+  /** As `lookup`, for a command that replaces or deletes the value, or changes its expiry. It must not read the value. */
+  lookupKey(i: number, hash = this.#hashOf(i)): number {
+    const node = this.peekKey(i, hash)
     if (node !== 0 && !this.session.isNoTouch) this.keyspace.usage.touch(node)
     return node
   }
@@ -187,11 +200,20 @@ export class Context {
 
   /** As `lookup`, but the key does not count as used. */
   peek(i: number, hash = this.#hashOf(i)): number {
+    const node = this.peekKey(i, hash)
+    const {keyspace} = this
+    return node !== 0 && isCompressed(keyspace.memory, node)
+      ? keyspace.compressed.restore(this.bucket, hash, node)
+      : node
+  }
+
+  /** As `peek`, for a command that does not read the value. */
+  peekKey(i: number, hash = this.#hashOf(i)): number {
     const request = this.request
     const from = request.off[i]!
     const length = request.len[i]!
     this.hash = hash
-    const node = this.keyspace.find(this.bucket, hash, request.buf, from, length)
+    const node = this.keyspace.locate(this.bucket, hash, request.buf, from, length)
     if (node === 0) return 0
     const memory = this.keyspace.memory
     if (expireAt(memory, node) <= this.now && !this.session.isOfOtherServer) {
@@ -213,7 +235,7 @@ export class Context {
 
   /** As `lookupRead`, but the key does not count as used: for questions about a key that are not about its value. */
   peekRead(i: number): number {
-    const node = this.peek(i)
+    const node = this.peekKey(i)
     if (node === 0) this.#missed(i)
     else this.engine.stats.keyspaceHits++
     return node

@@ -8,7 +8,7 @@ import {Effects, NO_OWNER} from '../../core/storage/changes/effects.ts'
 import {Keyspace} from '../../core/storage/keyspace/keyspace.ts'
 import {expireAt, keyLength, keyOffset, NO_EXPIRY, pageBytes} from '../../core/storage/keyspace/node.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
-import {OP_EXPIRE_AT, OP_RECEIPT} from '../../record/op.ts'
+import {OP_EXPIRE_AT, OP_RECEIPT, OP_BLESS} from '../../record/op.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {KeyType} from '../../core/storage/types/type.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
@@ -73,6 +73,8 @@ export class BucketStore {
     this.effects.keyspace.aim(change, bucket, node)
     change.epoch = change.seq = change.time = 0
     type.each(node, change, visit)
+    change.op = OP_BLESS
+    if (this.effects.keyspace.blessed.has(bucket, node)) visit(change)
     if (type.parts === null || at === NO_EXPIRY) return
     change.op = OP_EXPIRE_AT
     change.at = at

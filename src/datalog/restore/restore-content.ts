@@ -31,6 +31,7 @@ const REQUEST_BUDGET = 512
 const SIZE_SAMPLES = 64
 /** The steps of an index's build between two yields to the event loop, which let Ctrl-C through. */
 const INDEX_STEPS = 20_000
+const COMPRESSION_STEPS = 200
 
 export interface Selection {
   readonly all: readonly Rebuilt[]
@@ -76,8 +77,11 @@ export class RestoreContent {
     this.#store.effects.packsParts = true
   }
 
-  /** `onProgress` gets the share that is done. Errors: E_TEMP_FILE, E_INTERRUPTED. */
-  async measure(onProgress: (share: number) => void): Promise<Measures> {
+  /**
+   * `compresses`: the nodes will compress the values. `onProgress` gets the share that is done. Errors: E_TEMP_FILE,
+   * E_INTERRUPTED.
+   */
+  async measure(compresses: boolean, onProgress: (share: number) => void): Promise<Measures> {
     const {keyspace} = this.#store.effects
     const [keys, bytes] = [new Float64Array(BUCKET_COUNT), new Float64Array(BUCKET_COUNT)]
     const digests = new Array<string>(BUCKET_COUNT).fill(EMPTY_DIGEST)
@@ -89,11 +93,14 @@ export class RestoreContent {
       expired += loaded.expired
       const indexes = await this.#buildIndexes()
       const indexed = indexes.all.reduce((sum, {index}) => sum + index.bytes, 0)
+      const plainBytes = keyspace.memory.usedBytes
+      if (compresses) await this.#compress()
+      const savedBytes = plainBytes - keyspace.memory.usedBytes
       const estimates = buckets.map((bucket) => this.#estimate(bucket, types))
       indexes.follow([], null)
       indexBytes += indexed
       // The allocator knows the exact sum, with hash tables and expiry times. The estimates only divide it.
-      const scale = (loaded.bytes + indexed) / (estimates.reduce((sum, one) => sum + one) || 1)
+      const scale = (loaded.bytes - savedBytes + indexed) / (estimates.reduce((sum, one) => sum + one) || 1)
       for (const [i, bucket] of buckets.entries()) {
         const digest = new BucketDigest(keyspace, bucket)
         digest.step(Infinity)
@@ -105,6 +112,16 @@ export class RestoreContent {
       onProgress((buckets.at(-1)! + 1) / BUCKET_COUNT)
     }
     return {keys, bytes, indexBytes, digests, tags, expired, types}
+  }
+
+  async #compress(): Promise<void> {
+    const {keyspace} = this.#store.effects
+    keyspace.compressed.settle()
+    for (let steps = 1; keyspace.compressor.squeeze(true); steps++) {
+      if (steps % COMPRESSION_STEPS === 0) await nextTurn()
+      if (this.#selection.signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+    }
+    keyspace.collect(Number.MAX_SAFE_INTEGER)
   }
 
   /** Indexes the loaded keys, only to measure the memory. Vectors are not linked, as links take no further memory. */

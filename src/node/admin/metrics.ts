@@ -17,6 +17,7 @@ import {servedExpiringKeys, servedKeys} from '../../core/execution/sizes/served-
 import type {Command} from '../../core/execution/command/command.ts'
 import type {Family, Point} from './metrics-text.ts'
 import {INDEX_METRICS} from './index-metrics.ts'
+import {DATABASE_METRICS} from './database-metrics.ts'
 
 const US = 1e-6
 
@@ -157,6 +158,13 @@ const DATA_METRICS: readonly Metric[] = [
     'Memory that keys, values and search indexes take.',
     ({engine}) => engine.keyspace.memory.stats().usedBytes,
   ),
+  gauge('kv_compressed_values', 'Values that are compressed.', ({engine}) => engine.keyspace.compressed.count),
+  gauge(
+    'kv_compression_saved_bytes',
+    'Memory that the compression of values saves.',
+    ({engine}) => engine.keyspace.compressed.savedBytes,
+  ),
+  ...DATABASE_METRICS,
   ...INDEX_METRICS,
   gauge(
     'kv_memory_allocated_bytes',

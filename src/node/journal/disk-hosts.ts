@@ -59,7 +59,7 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
         core.tick(now)
       }),
     mode: () => owner.cluster()?.map.syncMode ?? 'everysec',
-    keepBytes: () => 2 * Math.max(engine.keyspace.memory.usedBytes, JOURNAL_BYTES_MIN),
+    keepBytes: () => 2 * Math.max(engine.keyspace.plainBytes, JOURNAL_BYTES_MIN),
     renew: (buckets) => owner.input((core) => core.journal?.renew(buckets)),
     note: (body) => owner.input((core) => core.journal?.note(body)),
   })

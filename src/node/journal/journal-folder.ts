@@ -176,7 +176,7 @@ export class JournalFolder implements JournalSink {
   async #prepareRestart(): Promise<void> {
     if (!this.#host?.isSettled()) return
     const {keyspace, stats} = this.#host.engine
-    const {usedBytes} = keyspace.memory
+    const usedBytes = keyspace.plainBytes
     const isDue = this.#idle.isDue({work: stats.commandsEver + this.#count, keys: keyspace.keyCount, usedBytes})
     await this.#keyCounts.update(keyspace)
     if (isDue && (await this.#hasRoom(2 * usedBytes).catch(() => false))) this.rewrite()

@@ -101,7 +101,7 @@ function isOfRedis({load = [], hasClusterKeys, skipsUnsupported}: NodeOptions): 
 
 /** Applies each bucket's records from its chosen source. Returns how many keys had already expired. */
 async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice, isFounder: boolean): Promise<number> {
-  const replay = new Replay(engine.effects)
+  const replay = new Replay(engine.effects, true)
   for (const [index, rebuilt] of all.entries()) {
     for (let partition = 0; partition < REBUILD_PARTITIONS; partition++) {
       await rebuilt.each(partition, (record) => {
@@ -122,7 +122,7 @@ async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice
  */
 export function requireFit({eviction, keyspace}: Engine, what: string, hint: string): void {
   keyspace.collect(Number.MAX_SAFE_INTEGER)
-  if (!eviction.isOver) return
+  if (!eviction.isOverWhenCompressed()) return
   const text = `${what} needs ${keyspace.memory.usedBytes} bytes of memory, and does not fit --max-memory (${eviction.maxBytes} bytes).`
   throw new KvError('E_TARGET', text, hint)
 }

@@ -62,7 +62,7 @@ function read(
   const afterStep = (share: number): undefined => {
     keyspace.collect(Number.MAX_SAFE_INTEGER)
     const percent = Math.floor(100 * share)
-    if (eviction.isOver) {
+    if (eviction.isOverWhenCompressed()) {
       const text = `The data does not fit --max-memory (${eviction.maxBytes} bytes): that was full after ${percent} % of ${data.name}.`
       throw new KvError('E_TARGET', text, 'Raise the limit. A cluster of several nodes takes the file with kv import.')
     }

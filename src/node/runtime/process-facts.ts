@@ -19,3 +19,8 @@ export const memoryFacts: HostFacts['memory'] = () => {
 }
 
 export const cpuFacts: HostFacts['cpu'] = () => ({process: process.cpuUsage(), thread: process.threadCpuUsage()})
+
+/** The limit of the process's container or cgroup, or else the memory of the machine. */
+export function usableMemory(): number {
+  return Math.min(process.constrainedMemory() || Infinity, totalmem())
+}

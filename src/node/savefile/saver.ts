@@ -177,7 +177,7 @@ export class Saver {
     const buckets = new SavedBuckets()
     this.#loaded = {buckets, succeeds: 0}
     const engine = this.#engine
-    const replay = new Replay(engine.effects)
+    const replay = new Replay(engine.effects, true)
     const cursor = new RecordCursor()
     const epochs = new Uint32Array(BUCKET_COUNT)
     const summary = await loadSavefile(this.path, async (buf, frame) => {

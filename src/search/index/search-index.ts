@@ -23,8 +23,8 @@ export interface IndexOptions {
   /** Tests lower these two. */
   readonly segmentRows: number
   readonly shardRows: number
-  /** Reports a change in the index's memory use. `bytes` is negative if the index has shrunk. */
-  charge(bytes: number): void
+  /** Reports a change in the memory of a bucket's documents. `bytes` is negative for a decrease. */
+  charge(bucket: number, bytes: number, isDropped?: boolean): void
 }
 
 export class SearchIndex {
@@ -43,8 +43,8 @@ export class SearchIndex {
   /** The segments to compact, and the next row of each. */
   readonly #sparse = new Map<IndexSegment, number>()
   #tail: IndexSegment | null = null
-  /** By bucket: its live documents, and the sum of their lengths. */
-  readonly #totals = new Map<number, {readonly bucket: number; documents: number; words: number}>()
+  /** By bucket: its live documents, the sum of their lengths, and its memory. */
+  readonly #totals = new Map<number, {readonly bucket: number; documents: number; words: number; bytes: number}>()
 
   constructor(schema: Schema, options: IndexOptions) {
     this.schema = schema
@@ -195,13 +195,19 @@ export class SearchIndex {
   #count(segment: IndexSegment, row: number, sign: 1 | -1): void {
     const bytes = sign * segment.sizes.values[row]!
     this.bytes += bytes
-    this.#options.charge(bytes)
+    const bucket = segment.buckets.values[row]!
+    this.#options.charge(bucket, bytes)
+    const totals = this.#totals.getOrInsertComputed(bucket, () => ({bucket, documents: 0, words: 0, bytes: 0}))
+    if ((totals.bytes += bytes) === 0) this.#totals.delete(bucket)
     if (segment.failures.has(row)) return
     this.documentCount += sign
-    const bucket = segment.buckets.values[row]!
-    const totals = this.#totals.getOrInsertComputed(bucket, () => ({bucket, documents: 0, words: 0}))
+    totals.documents += sign
     totals.words += sign * segment.lengthOf(row)
-    if ((totals.documents += sign) === 0) this.#totals.delete(bucket)
+  }
+
+  /** Gives back the memory of an index that is no longer used. */
+  drop(): void {
+    for (const {bucket, bytes} of this.#totals.values()) this.#options.charge(bucket, -bytes, true)
   }
 
   #review(segment: IndexSegment): void {

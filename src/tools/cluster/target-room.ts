@@ -44,6 +44,12 @@ export async function requireDatabases(state: ClusterState, link: ClusterLink, c
   )
 }
 
+/** True if the cluster's nodes compress values. */
+export async function compressesValues(link: ClusterLink): Promise<boolean> {
+  const [setting] = await ask(link.address, link, [['CONFIG', 'GET', 'compress-values']])
+  return setting !== undefined && isList(setting) && replyText(setting[1]) === 'yes'
+}
+
 /** Returns 0 if the node does not report it. */
 async function databaseCount(port: Address, link: ClusterLink): Promise<number> {
   const [setting] = await ask(port, link, [['CONFIG', 'GET', 'databases']])

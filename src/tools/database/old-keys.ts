@@ -64,13 +64,14 @@ export class OldKeys {
     return undefined
   }
 
-  async copy({name, records}: Parcel): Promise<void> {
+  async copy({name, records, blessing}: Parcel): Promise<void> {
     if (records !== null) return void (await this.#target.call(['KVSPREADPUT', name, records], name))
     const key = this.#stored(name)
     const [payload, at] = await Promise.all(['DUMP', 'PEXPIRETIME'].map((one) => this.#target.call([one, key], key)))
     // The key has expired, or was evicted.
     if (!Buffer.isBuffer(payload) || at === -2) return
     await this.#target.call(['KVSPREADPUT', name, Math.max(0, Number(at)), payload], name)
+    if (blessing) await this.#target.call(['KVSPREADPUT', name, blessing], name)
   }
 
   async dropCopy(name: Buffer): Promise<void> {

@@ -3,7 +3,7 @@
  * atomically.
  */
 import {Change, RecordCursor, RecordWriter, walkSealed} from '../../record/codec.ts'
-import {OP_DELETE, OP_SET} from '../../record/op.ts'
+import {OP_DELETE, OP_SET, OP_BLESS} from '../../record/op.ts'
 import {REQUEST_BYTES, REQUEST_CHANGES, isLargeKey} from '../transfer/key-sizes.ts'
 import type {BucketStore} from '../../datalog/rebuild/bucket-store.ts'
 
@@ -16,6 +16,8 @@ export interface Parcel {
   readonly bytes: number
   /** Null if the parcel is one large key, which is copied with DUMP. */
   readonly records: Buffer | null
+  /** For a large key that BLESS protects: the record that says so. */
+  readonly blessing?: Buffer
 }
 
 export class Packer {
@@ -34,7 +36,13 @@ export class Packer {
     for (const entry of this.#store.keys(bucket)) {
       const {key, node, type} = entry
       if (isLargeKey(entry)) {
-        yield {name: Buffer.from(key), keys: 1, bytes: type.memoryBytes(node, SIZE_SAMPLES), records: null}
+        yield {
+          name: Buffer.from(key),
+          keys: 1,
+          bytes: type.memoryBytes(node, SIZE_SAMPLES),
+          records: null,
+          ...this.#blessingOf(bucket, node),
+        }
         continue
       }
       if (keys++ === 0) name = Buffer.from(key)
@@ -46,6 +54,18 @@ export class Packer {
       keys = 0
     }
     if (keys > 0) yield this.#seal(name, keys)
+  }
+
+  #blessingOf(bucket: number, node: number): Pick<Parcel, 'blessing'> {
+    const {keyspace} = this.#store.effects
+    if (!keyspace.blessed.has(bucket, node)) return {}
+    const [writer, change] = [
+      new RecordWriter(),
+      Object.assign(new Change(), {op: OP_BLESS, epoch: 0, seq: 0, time: 0}),
+    ]
+    keyspace.aim(change, bucket, node)
+    writer.write(change)
+    return {blessing: Buffer.from(writer.frame())}
   }
 
   #seal(name: Buffer, keys: number): Parcel {

@@ -20,7 +20,7 @@ import {restoreInWords, type Restore, type RestoreOutlook} from '../../protocol/
 import {shortRanges} from '../text/ranges.ts'
 import {counted} from '../text/units.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
-import {requireDatabases, syncLogs} from '../cluster/target-room.ts'
+import {requireDatabases, syncLogs, compressesValues} from '../cluster/target-room.ts'
 import {tagUsersOf} from '../../base/keys/key-owner.ts'
 import {ownersIn} from '../../record/catalog.ts'
 import {catalogOf, checkCatalog, databaseRemarks} from './restore-catalog.ts'
@@ -151,7 +151,9 @@ class Run {
     const [target, source] = [this.#target, this.#source]
     const {into, isWriting: isResumed} = this.#restore
     const outlook = into ? null : await checkCatalog(target, source, options.allowsOpen)
-    const measures = await this.#content.measure((share) => options.onProgress('read', share, 1))
+    const measures = await this.#content.measure(await compressesValues(options.link), (share) =>
+      options.onProgress('read', share, 1),
+    )
     const remarks = [...source.remarks, ...(into ? [] : await databaseRemarks(target, options.link, source, measures))]
     if (!isResumed) remarks.push(...(await this.#makeRoom(measures)))
     const [keys, memoryBytes] = [sum(measures.keys), sum(measures.bytes)]

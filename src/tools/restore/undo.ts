@@ -22,7 +22,7 @@ import {KvError} from '../../errors.ts'
 import {restoreInWords} from '../../protocol/restore.ts'
 import {UNWATCHED, type UndoStep} from '../../protocol/undo.ts'
 import {HistoryReader} from '../cluster/history.ts'
-import {syncLogs} from '../cluster/target-room.ts'
+import {syncLogs, compressesValues} from '../cluster/target-room.ts'
 import {newId} from '../migrate/target.ts'
 import {shortRanges} from '../text/ranges.ts'
 import {counted, formatCount} from '../text/units.ts'
@@ -219,9 +219,12 @@ class Undo {
   async #measure(parts: readonly Part[], watches: UndoWatches): Promise<Measured> {
     const bytes = new Float64Array(BUCKET_COUNT)
     const [gaps, behind] = [[] as string[], new Set<number>()]
+    const compresses = await compressesValues(this.#options.link)
     let [keys, expired] = [0, 0]
     for (const part of parts) {
-      const measures = await this.#contentOf(part).measure((share) => this.#options.onProgress('read', share, 1))
+      const measures = await this.#contentOf(part).measure(compresses, (share) =>
+        this.#options.onProgress('read', share, 1),
+      )
       measures.bytes.forEach((size, bucket) => (bytes[bucket]! += size))
       keys = measures.keys.reduce((sum, count) => sum + count, keys)
       expired += measures.expired

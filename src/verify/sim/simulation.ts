@@ -183,6 +183,7 @@ export class Simulation implements SimCluster {
 
   #fill(fullness: number): void {
     this.heal(() => this.unhealed() ?? (this.newestMap()?.isBalancing ? 'the balance is not reached' : null))
+    this.memory.isText = this.options.seed % 2 === 0
     this.memory.fill(fullness, FULL_POLICIES[this.random.below(FULL_POLICIES.length)]!)
   }
 

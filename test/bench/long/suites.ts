@@ -16,8 +16,10 @@ const KEY_SUITES: readonly Suite[] = [
       ...['decrby k# 2', 'incrbyfloat k# 0.5', 'increx k#', 'pexpire k# 9999000 | pttl k#', 'rename k# new#'],
       ...[`expireat k# ${LATER} | expiretime k#`, `pexpireat k# ${LATER}000 | pexpiretime k#`, 'del k#', 'dbsize'],
       ...['randomkey', 'scan 0', 'info keyspace', 'memory stats', 'object idletime k#', 'object refcount k#'],
+      'bless set k# no-evict | bless get k# | bless clear k# no-evict',
     ],
     once: [
+      'bless scan 0 no-evict count N',
       ...['mget [k#]', 'exists [k#]', 'touch [k#]', 'keys *', 'scan 0 count N', 'debug digest-value [k#]'],
       ...['watch [k#] | unwatch', 'mset [k# v]', 'msetnx [new# v]', 'msetex K [k# v] ex 9999', 'del [k#]'],
       ...['unlink [k#]', 'bitop or new [k#]', 'multi | set k# v | exec', 'multi | set k# v | discard', 'swapdb 0 1'],

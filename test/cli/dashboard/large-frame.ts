@@ -35,7 +35,7 @@ export function largeFrame(count: number, downSlot: number): Frame {
       db,
       master: addressAt(db),
       replicas: [addressAt(db + 1)],
-      keys: 1e6,
+      ...{keys: 1e6, bytes: GB, maxBytes: 2 * GB, requests: 12_345_678, evictions: 123_456},
     })),
     events: [{id: 1, time: time - 20_000, kind: 'node-down', text: `${down} went down: its connection closed`}],
     slowLog: [],
@@ -56,7 +56,7 @@ function nodeAt(slot: number, isDown: boolean, ranges: Frame['buckets']['ranges'
     role: slot === 0 ? 'leader' : slot < VOTERS ? 'voter' : 'learner',
     status: isDown ? 'down' : 'up',
     ...{requestsPerSecond: said(masters * 200), p99Us: said(128), keys: said(masters * 20_000), clients: said(1_200)},
-    ...{memoryBytes: said(((masters + replicas) / 100) * GB), memoryMaxBytes: said(16 * GB)},
+    ...{memoryBytes: said(((masters + replicas) / 100) * GB), memoryMaxBytes: said(16 * GB), savedBytes: said(GB)},
     ...{cpuShare: said(0.62), diskBytes: said(14 * GB), replicationLagBytes: said(12_400)},
   }
 }

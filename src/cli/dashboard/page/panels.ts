@@ -42,6 +42,7 @@ const NODE_COLUMNS: readonly Column<FrameNode>[] = [
   },
   {title: 'Lag', style: 'number minor', cell: ({replicationLagBytes}) => known(replicationLagBytes, formatBytes)},
   {title: 'Disk', style: 'number minor', cell: ({diskBytes}) => known(diskBytes, formatBytes)},
+  {title: 'Saved', style: 'number minor', cell: ({savedBytes}) => known(savedBytes, formatBytes)},
   {title: 'Memory', style: 'number', cell: memoryOf},
 ]
 const DATABASE_COLUMNS: readonly Column<FrameDatabase>[] = [
@@ -49,6 +50,13 @@ const DATABASE_COLUMNS: readonly Column<FrameDatabase>[] = [
   {title: 'Master', style: 'address', cell: ({master}) => master},
   {title: 'Replicas', style: 'number', cell: ({replicas}) => String(replicas.length)},
   {title: 'Keys', style: 'number', cell: ({keys}) => known(keys, formatCount)},
+  {
+    title: 'Memory',
+    style: 'number',
+    cell: ({bytes, maxBytes}) => memoryOf({memoryBytes: bytes, memoryMaxBytes: maxBytes}),
+  },
+  {title: 'Requests', style: 'number minor', cell: ({requests}) => formatCount(requests)},
+  {title: 'Evicted', style: 'number wide', cell: ({evictions}) => formatCount(evictions)},
 ]
 const MOVE_COLUMNS: readonly Column<FrameMove>[] = [
   {title: 'From, to', style: 'text', cell: ({from, to}) => `${from} → ${to}`},
@@ -165,7 +173,10 @@ function swatch(slot: number): Content {
   return made
 }
 
-function memoryOf({memoryBytes, memoryMaxBytes}: FrameNode): Content | Content[] {
+function memoryOf({
+  memoryBytes,
+  memoryMaxBytes,
+}: Pick<FrameNode, 'memoryBytes' | 'memoryMaxBytes'>): Content | Content[] {
   if (memoryBytes === null || !memoryMaxBytes) return known(memoryBytes, formatBytes)
   const tone = memoryBytes >= NEARLY_FULL * memoryMaxBytes ? 'warn' : ''
   const limit = element('span', 'muted wide', ` of ${formatBytes(memoryMaxBytes)}`)

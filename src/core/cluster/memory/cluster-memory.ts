@@ -6,7 +6,6 @@
 import {BUCKET_COUNT, PLAN_BUCKETS_MAX} from '../../../constants.ts'
 import {countText} from '../events/wording.ts'
 import {DESCRIPTOR_BYTES} from '../../storage/keyspace/dict.ts'
-import {POLICIES} from '../reclaim/policy.ts'
 import {COPY_NONE} from '../replication/copy-state.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {shortageOf} from '../planner/planner.ts'
@@ -145,7 +144,7 @@ export class ClusterMemory {
       limitBytes: eviction.maxBytes,
       usedBytes: effects.keyspace.memory.usedBytes,
       isSteady: !effects.keyspace.hasGarbage,
-      isCache: POLICIES[eviction.policy]?.isVolatile === false,
+      isCache: eviction.rules.evictsAll,
       hasLog: journal?.isOn ?? false,
       isOverdue: this.#lackSince !== null && now - this.#lackSince >= this.#engine.tuning.maxAwayMs,
     }

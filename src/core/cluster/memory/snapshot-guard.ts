@@ -89,7 +89,8 @@ export class SnapshotGuard {
    * the buckets that it abandons, which the caller must report to the sender.
    */
   check(index: number, moreBytes: number): readonly number[] {
-    const {replica} = this.#c
+    const {replica, keyspace} = this.#c
+    keyspace.compressor.keepUp()
     if (this.#c.eviction.maxBytes === 0 || this.#hasRoom(moreBytes)) return []
     const own = [...this.#begun].filter((bucket) => replica.source[bucket] === index)
     const abandoned = own.filter((bucket) => !this.#c.mayOverflow(bucket) && replica.abandonSnapshot(index, bucket))

@@ -80,9 +80,10 @@ export class BucketSizes {
     return scaled + keyspace.dict.tableBytes(keyspace.table(bucket))
   }
 
-  /** Returns a number that rises with each change of the bucket and each new master. */
+  /** Returns a number that rises with each change of the bucket, each new master and each compressed value. */
   #version(bucket: number): number {
-    return this.#effects.epoch[bucket]! + this.#effects.seq[bucket]!
+    const {epoch, seq, keyspace} = this.#effects
+    return epoch[bucket]! + seq[bucket]! + (keyspace.compressed.versions.get(bucket) ?? 0)
   }
 
   #begin(bucket: number): Walk {

@@ -4,12 +4,14 @@
  *
  * Where few keys have an expiry, a volatile policy meets too few of them that way. It then looks in the expiry wheel.
  * Replicas and hash fields may hide the keys there too, so the last resort is to scan a bucket. The keys of a restore
- * may hide the others under any policy.
+ * and those that are blessed or in a database that does not evict may hide the others under any policy.
  */
-import {BUCKET_COUNT} from '../../../constants.ts'
 import {isFresh} from './receipt-age.ts'
 import {NO_EXPIRY, TYPE_PART, expireAt, typeOf} from '../../storage/keyspace/node.ts'
 import {BY_EXPIRY, rankOf, type Policy} from './policy.ts'
+import {NO_TAG} from '../../../base/database-tag.ts'
+import {tagsIn} from '../../storage/keyspace/tag-counts.ts'
+import type {Rules} from './database-rules.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Roles} from '../replication/roles.ts'
@@ -31,18 +33,28 @@ export class Candidates {
   readonly #effects: Effects
   readonly #roles: Roles
   readonly #random: Prng
+  readonly #rules: Rules
   readonly #includes: (bucket: number) => boolean
   /** The buckets that had candidates at the last count. `#totals` has the cumulative number of candidates. */
   readonly #buckets: number[] = []
   readonly #totals: number[] = []
   #countedAt = Number.NEGATIVE_INFINITY
   #drawsLeft = 0
+  #version = -1
+  /** True if some of the counted keys are under a volatile policy. */
   #isVolatile = false
   /** The `Dict.scan` cursor of each bucket. */
   readonly #cursors = new Map<number, number>()
 
   /** `includes` selects which of the buckets that this node serves are sampled. */
-  constructor(effects: Effects, roles: Roles, random: Prng, includes: (bucket: number) => boolean) {
+  constructor(
+    effects: Effects,
+    roles: Roles,
+    random: Prng,
+    rules: Rules,
+    includes: (bucket: number) => boolean = () => true,
+  ) {
+    this.#rules = rules
     this.#effects = effects
     this.#roles = roles
     this.#random = random
@@ -54,16 +66,21 @@ export class Candidates {
     return this.#totals.at(-1) ?? 0
   }
 
-  /** Returns the coldest key of a sample, or 0 if no key may be evicted. */
-  victim(policy: Policy): number {
+  /**
+   * Returns the coldest key of a sample, or 0 if no key may be evicted. Keys are compared only with those whose policy
+   * has the same order as the first one's.
+   */
+  victim(): number {
     const {keyspace} = this.#effects
-    const nodes = this.sample(policy, SAMPLES)
-    if (policy.order === BY_EXPIRY) keyspace.wheel.soonest(this.#collector(nodes, nodes.length + SAMPLES))
+    const nodes = this.sample(SAMPLES)
+    if (nodes.length === 0) return 0
+    const {order} = this.#policyOf(nodes[0]!)!
+    if (order === BY_EXPIRY) keyspace.wheel.soonest(this.#collector(nodes, nodes.length + SAMPLES))
     let victim = 0
     let highest = Number.NEGATIVE_INFINITY
     for (const node of nodes) {
-      const rank = rankOf(keyspace, policy.order, node)
-      if (rank <= highest) continue
+      const rank = rankOf(keyspace, order, node)
+      if (rank <= highest || this.#policyOf(node)!.order !== order) continue
       victim = node
       highest = rank
     }
@@ -71,13 +88,17 @@ export class Candidates {
   }
 
   /** Returns up to `size` random evictable keys, possibly with duplicates. */
-  sample({isVolatile}: Policy, size: number): number[] {
+  sample(size: number): number[] {
     const {time} = this.#effects
     const isCurrent = this.#drawsLeft > 0 && Math.abs(time - this.#countedAt) < RECOUNT_MS
-    const nodes = isCurrent && isVolatile === this.#isVolatile ? this.#draw(size) : []
+    const nodes = isCurrent && this.#version === this.#rules.version ? this.#draw(size) : []
     if (nodes.length > 0) return nodes
-    this.#recount(isVolatile)
+    this.#recount()
     return this.#draw(size)
+  }
+
+  #policyOf(node: number): Policy | null {
+    return this.#rules.ofTag(this.#effects.keyspace.tags.of(node))
   }
 
   #draw(size: number): number[] {
@@ -89,7 +110,7 @@ export class Candidates {
       const node = keyspace.randomNode(keyspace.table(bucket), this.#chance(), this.#chance())
       if (node !== 0 && this.#mayEvict(bucket, node)) nodes.push(node)
     }
-    if (!this.#isVolatile && this.#roles.fencedKeys === null) return nodes
+    if (!this.#rules.isSelective && keyspace.blessed.isEmpty && this.#roles.fencedKeys === null) return nodes
     if (this.#isVolatile && nodes.length < size) keyspace.wheel.sample(this.#chance(), this.#collector(nodes, size))
     if (nodes.length === 0) this.#scan(this.#drawBucket(), nodes)
     return nodes
@@ -107,16 +128,16 @@ export class Candidates {
     return this.#buckets[low]!
   }
 
-  #recount(isVolatile: boolean): void {
+  #recount(): void {
     const {keyspace, time} = this.#effects
     this.#buckets.length = this.#totals.length = 0
     this.#countedAt = time
     this.#drawsLeft = RECOUNT_DRAWS
-    this.#isVolatile = isVolatile
+    this.#version = this.#rules.version
+    this.#isVolatile = false
     this.isHindered = false
     let total = 0
-    if (isVolatile && keyspace.expiringCount === 0) return
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
       if (!this.#roles.isServing(bucket)) continue
       const count = this.#countIn(bucket)
       if (count === 0 || !this.#includes(bucket)) continue
@@ -130,10 +151,26 @@ export class Candidates {
 
   #countIn(bucket: number): number {
     const {keyspace} = this.#effects
-    const count = this.#isVolatile ? keyspace.bucketExpiring(bucket) : keyspace.bucketCount(bucket)
+    const {tags} = keyspace
+    let [keys, expiring, count] = [keyspace.bucketCount(bucket), keyspace.bucketExpiring(bucket), 0]
+    for (const tag of tagsIn(bucket)) {
+      count += this.#countUnder(tag, tags.keys[tag]!, tags.expiring[tag]!)
+      keys -= tags.keys[tag]!
+      expiring -= tags.expiring[tag]!
+    }
+    count += this.#countUnder(NO_TAG, keys, expiring)
+    count = Math.max(0, Math.min(count, keyspace.bucketCount(bucket) - keyspace.blessed.countIn(bucket)))
     if (count === 0 || !this.#roles.isFollowed(bucket)) return count
     const fenced = this.#roles.fencedKeys?.countIn(bucket)
-    return fenced ? count - (this.#isVolatile ? fenced.expiring : fenced.keys) : 0
+    return fenced ? Math.max(0, count - (this.#isVolatile ? fenced.expiring : fenced.keys)) : 0
+  }
+
+  /** How many of these keys with this tag their policy lets be evicted. */
+  #countUnder(tag: number, keys: number, expiring: number): number {
+    const policy = keys === 0 ? null : this.#rules.ofTag(tag)
+    if (policy === null) return 0
+    this.#isVolatile ||= policy.isVolatile
+    return policy.isVolatile ? expiring : keys
   }
 
   /** Returns a visitor for the expiry wheel that adds evictable keys to `nodes` until it has `size` of them. */
@@ -160,7 +197,9 @@ export class Candidates {
   #mayEvict(bucket: number, node: number): boolean {
     const {keyspace, time} = this.#effects
     const at = expireAt(keyspace.memory, node)
-    if (at === NO_EXPIRY && this.#isVolatile) return false
+    const policy = this.#policyOf(node)
+    if (policy === null || (at === NO_EXPIRY && policy.isVolatile)) return false
+    if (keyspace.blessed.has(bucket, node)) return false
     // Never evict a fresh receipt key, because a migration would then apply a write twice.
     if (at !== NO_EXPIRY && keyspace.tags.isReceipt(node) && isFresh(at, time)) return false
     return this.#includes(bucket) && this.#roles.mayChange(bucket, node)

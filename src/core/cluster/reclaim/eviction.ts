@@ -1,15 +1,18 @@
 /**
- * Makes room when memory is full. As in Redis, the coldest key of a small sample is evicted; the delete is replicated
- * like any other. A node never evicts from its replicas of other nodes' buckets. While their masters have keys to
- * evict, shared-eviction.ts decides which node evicts how much.
+ * Makes room when the node or a database is full. Values are compressed first. Then, as in Redis, the coldest key of a
+ * small sample is evicted; the delete is replicated like any other. A node never evicts from its replicas of other
+ * nodes' buckets. While their masters have keys to evict, shared-eviction.ts decides which node evicts how much.
  *
  * One call does a bounded amount of work. The rest, such as freeing a large hash or reaching a lowered limit, goes on
  * in the background. Writes are let through meanwhile, as in Redis: each of them makes more room than it takes.
  */
+import {NO_TAG} from '../../../base/database-tag.ts'
+import {SQUEEZE_BUDGET} from '../../storage/compression/compressor.ts'
 import {Candidates} from './candidates.ts'
-import {BY_FREQUENCY, POLICIES, rankOf, type MaxMemoryPolicy, type Policy} from './policy.ts'
+import {rankOf, type MaxMemoryPolicy} from './policy.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
+import type {DatabaseRules} from './database-rules.ts'
 import type {Offer, Quota} from './eviction-messages.ts'
 import type {Roles} from '../replication/roles.ts'
 import type {Client, WritePause} from '../clients.ts'
@@ -27,6 +30,10 @@ const EVICTION_COST = 8
 const LATE_BUDGET = 2 * EVICTION_COST
 /** The amount of garbage that is freed in one step. A deleted large hash counts as used memory until it is freed. */
 const COLLECT_STEP = 512
+/** A write stops compressing after this many steps in a row that free nothing. A dictionary takes about 150 to learn. */
+const IDLE_SQUEEZES_MAX = 400
+/** Eviction by other nodes keeps the compressor's reserve free for this long after a write has needed room. */
+const RESERVE_MS = 10_000
 /** The number of sampled keys whose ranks an offer contains. */
 const OFFER_KEYS = 32
 /** The number of elements from which the size of a large value is estimated. */
@@ -45,51 +52,60 @@ export interface Helpers {
   work(): void
 }
 
+interface EvictionEngine {
+  readonly effects: Effects
+  readonly roles: Roles
+  readonly pause: WritePause
+  /** Drops copies that no node relies on. Returns false if there are none. */
+  dropSpareCopies(): boolean
+}
+
 export class Eviction {
-  /** The limit on the bytes of blocks in use, or 0 for no limit. */
-  maxBytes = 0
   /**
    * The bytes that unfinished holds (long scripts and transactions) have added. They do not count against the limit.
    */
   uncountedBytes = 0
-  /** Drops data that no node relies on. Returns false if there is none. */
-  readonly spare: () => boolean
   /** The masters that evict keys to make room on this node. Null without a cluster. */
   helpers: Helpers | null = null
   /** The eviction candidates among all keys that this node is master of. */
   readonly own: Candidates
   readonly random: Prng
-  #policy: MaxMemoryPolicy = 'noeviction'
+  readonly rules: DatabaseRules
+  readonly #engine: EvictionEngine
   readonly #effects: Effects
-  readonly #roles: Roles
-  readonly #pause: WritePause
+  readonly #ofDatabase = new Map<number, Candidates>()
+  /** When a write last needed room, in Unix ms, and the memory in use after that. */
+  #pressedAt = Number.NEGATIVE_INFINITY
+  #pressedBytes = 0
 
-  constructor(effects: Effects, random: Prng, roles: Roles, pause: WritePause, spare: () => boolean) {
-    this.spare = spare
-    this.#effects = effects
+  constructor(engine: EvictionEngine, rules: DatabaseRules, random: Prng) {
+    this.#engine = engine
+    this.#effects = engine.effects
+    this.rules = rules
     this.random = random
-    this.#roles = roles
-    this.#pause = pause
     this.own = this.candidatesIn(() => true)
   }
 
+  /** The limit on the bytes of blocks in use, or 0 for no limit. */
+  get maxBytes(): number {
+    return this.#effects.keyspace.compressor.limitBytes
+  }
+
+  set maxBytes(bytes: number) {
+    this.#effects.keyspace.compressor.limitBytes = bytes
+  }
+
   get policy(): MaxMemoryPolicy {
-    return this.#policy
+    return this.rules.policy
   }
 
   set policy(policy: MaxMemoryPolicy) {
-    this.#policy = policy
-    this.#effects.keyspace.usage.isCounting = POLICIES[policy]?.order === BY_FREQUENCY
-  }
-
-  /** The current policy's rule, or null under `noeviction`. */
-  get #rule(): Policy | null {
-    return POLICIES[this.#policy]
+    this.rules.policy = policy
   }
 
   /** True while writes are paused, so nothing may be evicted. */
   get isPaused(): boolean {
-    return this.#pause.isOn
+    return this.#engine.pause.isOn
   }
 
   /**
@@ -97,13 +113,47 @@ export class Eviction {
    * paused.
    */
   get isOver(): boolean {
-    if (this.#pause.isOn) return false
-    return (this.maxBytes > 0 && this.excessBytes > 0) || this.#effects.keyspace.memory.isNearlyFull
+    return this.#exceeds(0)
+  }
+
+  #exceeds(reserveBytes: number): boolean {
+    if (this.isPaused) return false
+    return (this.maxBytes > 0 && this.excessBytes + reserveBytes > 0) || this.#effects.keyspace.memory.isNearlyFull
+  }
+
+  /** True if the node has no room for a client's write. */
+  get isFull(): boolean {
+    return this.#exceeds(this.maxBytes > 0 ? this.#effects.keyspace.compressor.reserveBytes : 0)
+  }
+
+  /** True if the node, or the database with this tag, has no room for a client's write. */
+  lacksRoom(tag: number): boolean {
+    return this.isFull || (this.rules.hasLimits && this.#isDatabaseFull(this.rules.databaseOf(tag)))
+  }
+
+  /** A database keeps the same share of its limit in reserve as the node does of its memory. */
+  #isDatabaseFull(database: number): boolean {
+    const {compressor, memory} = this.#effects.keyspace
+    const share = 1 - Math.min(0.05, compressor.reserveBytes / memory.usedBytes)
+    return !this.isPaused && this.rules.excessBytes(database, share) > this.uncountedBytes
+  }
+
+  /** A database that is above its limit, or NO_TAG. */
+  get overfullDatabase(): number {
+    const {rules} = this
+    if (!rules.hasLimits || this.isPaused) return NO_TAG
+    return rules.limits.keys().find((database) => rules.excessBytes(database) > this.uncountedBytes) ?? NO_TAG
   }
 
   /** The bytes in use above the limit, which is negative below it. Meaningful only if there is a limit. */
   get excessBytes(): number {
     return this.#effects.keyspace.memory.usedBytes - this.uncountedBytes - this.maxBytes
+  }
+
+  /** The compressor's reserve while clients write to a full node, and otherwise 0. */
+  get keptFreeBytes(): number {
+    const {time, keyspace} = this.#effects
+    return Math.abs(time - this.#pressedAt) < RESERVE_MS ? keyspace.compressor.reserveBytes : 0
   }
 
   /** True if other nodes help to make room here (shared-eviction.ts), so this node does not evict on its own. */
@@ -113,67 +163,151 @@ export class Eviction {
 
   /** True if commands that add data get OOM now. Unlike `makeRoom` it evicts nothing. */
   get isExhausted(): boolean {
-    if (!this.isOver || this.#effects.keyspace.hasGarbage || this.helpers?.hasKeys) return false
-    return this.#rule === null || (this.own.victim(this.#rule) === 0 && !this.own.isHindered)
+    const {keyspace} = this.#effects
+    if (!this.isFull || keyspace.hasGarbage || keyspace.compressor.isBusy || this.helpers?.hasKeys) return false
+    return !this.rules.evictsAny || (this.own.victim() === 0 && !this.own.isHindered)
   }
 
-  /** Makes room if necessary. Returns false if memory is over its limit and nothing can be evicted. */
-  makeRoom(): boolean {
-    return this.#free(this.helpers?.isLate ? LATE_BUDGET : ROOM_BUDGET) >= 0 || this.isShared
+  /** Takes one step to free memory without deleting a key. False if there is no such way. */
+  spare(): boolean {
+    return this.#squeeze() || this.#engine.dropSpareCopies()
+  }
+
+  /** An undo log points at nodes, so they must not move while a script runs. */
+  #squeeze(): boolean {
+    return !this.#effects.isTentative && this.#effects.keyspace.compressor.squeeze()
+  }
+
+  /** Compresses values as far as data that has arrived needs it. Returns `isOver`. */
+  isOverWhenCompressed(): boolean {
+    const {compressor} = this.#effects.keyspace
+    compressor.keepUp()
+    while (this.isOver && compressor.squeeze(true));
+    return this.isOver
   }
 
   /**
-   * Frees and evicts about `budget` keyspace nodes, until memory is below the limit. Returns the unused budget, or -1
-   * if it cannot continue.
+   * Makes room for a client's write to the database with this tag, if necessary. Returns false if there is none, and
+   * nothing can be evicted.
+   */
+  makeRoom(tag = NO_TAG): boolean {
+    if (!this.lacksRoom(tag)) return true
+    if (this.isFull) this.#pressedAt = this.#effects.time
+    const hasRoom = this.#compressesEnough(tag) || (this.#makeRoomInDatabase(tag) && this.#makeRoomInNode())
+    this.#pressedBytes = this.#effects.keyspace.memory.usedBytes
+    return hasRoom
+  }
+
+  /** True if compression has made room, or has freed more than the writes since the last call have taken. */
+  #compressesEnough(tag: number): boolean {
+    const {keyspace} = this.#effects
+    const {memory} = keyspace
+    const goalBytes = Math.min(this.#pressedBytes || Infinity, memory.usedBytes)
+    for (let idle = 0, before = memory.usedBytes; idle < IDLE_SQUEEZES_MAX && this.#squeeze();) {
+      if (keyspace.hasGarbage) keyspace.collect(COLLECT_STEP)
+      if (memory.usedBytes < goalBytes || !this.lacksRoom(tag)) return true
+      idle = memory.usedBytes < before ? 0 : idle + 1
+      before = memory.usedBytes
+    }
+    return false
+  }
+
+  #makeRoomInDatabase(tag: number): boolean {
+    if (!this.rules.hasLimits) return true
+    const database = this.rules.databaseOf(tag)
+    const victim = (): number => this.#candidatesOf(database).victim()
+    return this.#free(ROOM_BUDGET, () => this.#isDatabaseFull(database), victim) >= 0
+  }
+
+  #makeRoomInNode(): boolean {
+    const budget = this.helpers?.isLate ? LATE_BUDGET : ROOM_BUDGET
+    return this.#free(budget, () => this.isFull, this.#victimOfNode) >= 0 || this.isShared
+  }
+
+  /** Returns null in place of a node after it has dropped a spare copy. */
+  readonly #victimOfNode = (): number | null => {
+    if (this.#engine.dropSpareCopies()) return null
+    return this.rules.evictsAny && !this.isShared ? this.own.victim() : 0
+  }
+
+  #candidatesOf(database: number): Candidates {
+    const {roles} = this.#engine
+    const make = (): Candidates => new Candidates(this.#effects, roles, this.random, this.rules.only(database))
+    return this.#ofDatabase.getOrInsertComputed(database, make)
+  }
+
+  /**
+   * Compresses, frees and evicts about `budget` keyspace nodes, until the node and its databases are within their
+   * limits. Returns the unused budget, or -1 if it cannot continue.
    */
   work(budget: number): number {
     this.helpers?.work()
-    return this.helpers?.isLate ? -1 : this.#free(budget)
+    let left = budget
+    for (; left > 0 && this.hasWork && this.#squeeze(); left -= SQUEEZE_BUDGET);
+    if (left <= 0) return 0
+    let isStuck = false
+    for (const database of this.rules.hasLimits && !this.isPaused ? this.rules.limits.keys() : []) {
+      const isOver = (): boolean => this.rules.excessBytes(database) > this.uncountedBytes
+      const rest = this.#free(left, isOver, () => this.#candidatesOf(database).victim())
+      if (rest >= 0) left = rest
+      else isStuck = true
+    }
+    left = this.helpers?.isLate ? -1 : this.#free(left, () => this.isOver, this.#victimOfNode)
+    return isStuck && left > 0 ? -1 : left
   }
 
-  #free(budget: number): number {
+  get hasWork(): boolean {
+    return this.isOver || this.overfullDatabase !== NO_TAG
+  }
+
+  #free(budget: number, isOver: () => boolean, nextVictim: () => number | null): number {
     const {keyspace} = this.#effects
-    const rule = this.#rule
     let left = budget
-    while (left > 0 && this.isOver) {
+    while (left > 0 && isOver()) {
       if (keyspace.hasGarbage) {
         keyspace.collect(COLLECT_STEP)
         left -= COLLECT_STEP
         continue
       }
-      if (this.spare()) continue
-      const victim = rule === null || this.isShared ? 0 : this.own.victim(rule)
+      const victim = nextVictim()
       if (victim === 0) return -1
-      this.#effects.evict(keyspace.bucketOf(victim), victim)
+      if (victim === null) continue
+      this.#evict(victim)
       left -= EVICTION_COST
     }
     return Math.max(left, 0)
   }
 
-  /** Returns the eviction candidates in those selected buckets that this node is master of. */
-  candidatesIn(includes: (bucket: number) => boolean): Candidates {
-    return new Candidates(this.#effects, this.#roles, this.random, includes)
+  #evict(node: number): void {
+    const {keyspace} = this.#effects
+    const {evictions} = this.rules
+    const database = this.rules.databaseOf(keyspace.tags.of(node))
+    if (!keyspace.tags.isReceipt(node)) evictions.set(database, (evictions.get(database) ?? 0) + 1)
+    this.#effects.evict(keyspace.bucketOf(node), node)
   }
 
-  /** Returns an offer: the count and sampled ranks of the keys that the policy allows to be evicted. */
+  /** Returns the eviction candidates in those selected buckets that this node is master of. */
+  candidatesIn(includes: (bucket: number) => boolean): Candidates {
+    return new Candidates(this.#effects, this.#engine.roles, this.random, this.rules, includes)
+  }
+
+  /** Returns an offer: the count and sampled ranks of the keys that their policies allow to be evicted. */
   offer(candidates: Candidates): Offer {
-    const rule = this.#rule
-    const nodes = rule === null ? [] : candidates.sample(rule, OFFER_KEYS)
-    const order = rule?.order ?? 0
+    const {order, evictsAny} = this.rules
+    const nodes = evictsAny ? candidates.sample(OFFER_KEYS) : []
     return {order, keyCount: candidates.count, ranks: nodes.map((node) => rankOf(this.#effects.keyspace, order, node))}
   }
 
   /** Evicts up to the quota, whether memory is full here or not. Returns about how many bytes that frees. */
   evict(candidates: Candidates, {samples, bytes, rank}: Quota): number {
     const {keyspace} = this.#effects
-    const rule = this.#rule
     let freed = 0
-    for (let left = samples; rule !== null && left > 0 && freed < bytes; left--) {
-      const victim = candidates.victim(rule)
+    for (let left = samples; this.rules.evictsAny && left > 0 && freed < bytes; left--) {
+      const victim = candidates.victim()
       if (victim === 0) break
-      if (rankOf(keyspace, rule.order, victim) < rank) continue
+      if (rankOf(keyspace, this.rules.order, victim) < rank) continue
       freed += keyspace.bytesWithIndexes(victim, SIZE_SAMPLES)
-      this.#effects.evict(keyspace.bucketOf(victim), victim)
+      this.#evict(victim)
     }
     return freed
   }

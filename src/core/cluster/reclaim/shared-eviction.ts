@@ -158,8 +158,8 @@ export class SharedEviction implements Helpers {
   /** The bytes in use above the mark at which rounds begin. 0 if eviction is off or paused. */
   get #excessBytes(): number {
     const {eviction} = this.#engine
-    if (eviction.maxBytes === 0 || eviction.policy === 'noeviction' || eviction.isPaused) return 0
-    return eviction.excessBytes + this.#marginBytes
+    if (eviction.maxBytes === 0 || !eviction.rules.evictsAny || eviction.isPaused) return 0
+    return eviction.excessBytes + eviction.keptFreeBytes + this.#marginBytes
   }
 
   get #marginBytes(): number {

@@ -46,7 +46,7 @@ export class JournalContent {
     this.#keyCounts = keyCounts
     this.#firstSegments = firstSegments
     this.#effects = effects
-    this.#replay = new Replay(effects)
+    this.#replay = new Replay(effects, true)
   }
 
   /**

@@ -166,7 +166,7 @@ export class LogFeeds {
   }
 
   #backlogBytes(): number {
-    const {usedBytes} = this.#c.effects.keyspace.memory
+    const usedBytes = this.#c.effects.keyspace.plainBytes
     const factor = this.#c.map().members.some((member) => member?.absence) ? BACKLOG_AWAY_FACTOR : 1
     return Math.min(BACKLOG_BYTES_MAX, Math.max(BACKLOG_BYTES_MIN, factor * usedBytes * BACKLOG_SHARE))
   }

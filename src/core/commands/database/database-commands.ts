@@ -38,7 +38,7 @@ export const DATABASE_COMMANDS: readonly CommandSpec[] = [
   },
   {
     name: 'dbtake',
-    arity: 5,
+    arity: -5,
     flags: ['write', 'denyoom', 'admin'],
     keys: {first: 1, last: 1, step: 1, flags: ['OW', 'update']},
     group: 'server',

@@ -9,10 +9,12 @@ export class DetachedValue {
   readonly #parts: Change[] = []
   /** The key's expiry. NO_EXPIRY for a value without parts, whose single change carries the expiry. */
   readonly #until: number
+  readonly #isBlessed: boolean
 
   constructor(c: Context, node: number) {
     const type = c.types.of(node)
     this.#until = type.parts === null ? NO_EXPIRY : expireAt(c.keyspace.memory, node)
+    this.#isBlessed = c.keyspace.blessed.has(c.bucket, node)
     c.spend?.((type.parts?.count(node) ?? 1) * STEPS_PER_KEY)
     type.each(node, new Change(), (found) => {
       const {part, partOff, partLen, value, valueOff, valueLen} = found
@@ -31,6 +33,7 @@ export class DetachedValue {
       change.setKey(key, 0, key.length)
       node = effects.apply(Object.assign(change, {bucket, hash, node}))
     }
+    effects.setBlessed(bucket, node, this.#isBlessed)
     if (this.#until !== NO_EXPIRY) effects.setExpiry(bucket, node, this.#until)
   }
 }

@@ -99,11 +99,16 @@ export class TransferJob implements Job {
       const {index, name, mode} = this.#to
       const until = expireAt(this.#engine.keyspace.memory, node)
       const payload = Buffer.concat(pieces.slice(1)).subarray(0, -2)
-      this.#forwarding.ask(index, ['DBTAKE', name, `${until === NO_EXPIRY ? 0 : until}`, payload, mode], (reply) => {
-        this.#result = reply
-        if (this.isDone) this.#answer(reply)
-        else this.#engine.host.requestWork()
-      })
+      const options = [mode, ...(this.#engine.keyspace.blessed.has(this.bucket, node) ? ['NO-EVICT'] : [])]
+      this.#forwarding.ask(
+        index,
+        ['DBTAKE', name, `${until === NO_EXPIRY ? 0 : until}`, payload, ...options],
+        (reply) => {
+          this.#result = reply
+          if (this.isDone) this.#answer(reply)
+          else this.#engine.host.requestWork()
+        },
+      )
     }
   }
 

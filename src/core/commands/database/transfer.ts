@@ -81,8 +81,8 @@ function eventOf(mode: string): string {
 }
 
 /**
- * DBTAKE key expiry payload mode: replies OK, or 0 if the key already exists. The mode LOOK stores nothing, and only
- * gives that reply.
+ * DBTAKE key expiry payload mode [NO-EVICT]: replies OK, or 0 if the key already exists. The mode LOOK stores nothing,
+ * and only gives that reply.
  */
 export function dbtake(c: Context): void {
   const mode = c.text(4).toUpperCase()
@@ -92,5 +92,5 @@ export function dbtake(c: Context): void {
   if (c.lookup(1) !== 0 && mode !== 'REPLACE') return c.out.integer(0)
   if (mode === 'LOOK') return c.out.ok()
   const until = at === 0 ? NO_EXPIRY : Math.min(at, EXPIRE_AT_MAX_MS)
-  startRestore(c, {until, idle: -1, event: eventOf(mode)})
+  startRestore(c, {until, idle: -1, event: eventOf(mode), isBlessed: c.argc > 5})
 }

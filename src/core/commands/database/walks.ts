@@ -1,5 +1,5 @@
 /** SCAN of a database. It walks the database's bucket and returns the keys that have its tag. */
-import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
+import {isMatch, scanCursor, scanOptions, isOfType} from '../generic/scan-options.ts'
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
 import {signedCursor} from './cursor.ts'
 import type {Context} from '../../execution/context.ts'
@@ -26,7 +26,7 @@ export function scanDatabase(c: Context, database: Database): void {
     const name = nameOf(keyspace, database, node)
     if (!isMatch(options.pattern, name, 0, name.length)) return
     if (keyspace.isExpired(node, c.expiredAt)) expired.push(node)
-    else if (options.type === null || options.type === c.types.of(node).name) found.push(name)
+    else if (isOfType(c, node, options)) found.push(name)
   }
   do cursor = keyspace.dict.scan(keyspace.table(bucket), cursor, visit)
   while (cursor !== 0 && seen < options.count)

@@ -62,6 +62,7 @@ function copyValue(c: Context, source: number, target: number): void {
   type.each(source, change, () => {
     change.node = c.effects.apply(change)
   })
+  c.effects.setBlessed(c.bucket, change.node, c.keyspace.blessed.has(c.bucket, source))
   if (type.parts !== null && until !== NO_EXPIRY) c.effects.setExpiry(c.bucket, change.node, until)
   // Redis deletes the old key first, and so sends `new`.
   if (type.parts === null && target !== 0) c.notify(EVENT_NEW, 'new', 2)

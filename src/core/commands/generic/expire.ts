@@ -14,7 +14,7 @@ function setExpiry(c: Context, unitMs: number, isAbsolute: boolean): void {
   if (options < 0) return
   const at = expireTime(c, 2, unitMs, isAbsolute, false)
   if (Number.isNaN(at)) return
-  const node = c.lookup(1)
+  const node = c.lookupKey(1)
   if (node === 0 && at <= c.expiredAt) c.missedDeletion(1)
   if (node === 0 || !isMet(options, expireAt(c.keyspace.memory, node), at)) return c.out.integer(0)
   if (at <= c.expiredAt) {
@@ -66,7 +66,7 @@ function showExpiry(c: Context, show: (at: number) => number): void {
 }
 
 export function persist(c: Context): void {
-  const node = c.lookup(1)
+  const node = c.lookupKey(1)
   if (node === 0 || expireAt(c.keyspace.memory, node) === NO_EXPIRY) return c.out.integer(0)
   c.effects.setExpiry(c.bucket, node, NO_EXPIRY)
   c.notify(EVENT_GENERIC, 'persist')

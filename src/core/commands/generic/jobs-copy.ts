@@ -34,6 +34,7 @@ function* copy(job: JobContext, source: LockedKey, target: LockedKey): Steps<Rep
     parts.add(value, part)
   })
   yield* storeLarge(target, value, until, copying)
+  effects.setBlessed(change.bucket, value, effects.keyspace.blessed.hasKeyOf(source.change))
   target.notify(EVENT_GENERIC, 'copy_to')
   return (out) => out.integer(1)
 }

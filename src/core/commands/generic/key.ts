@@ -18,6 +18,7 @@ import {flushAll, flushOne} from '../database/flush.ts'
 import {spreadRandomKey, spreadSize} from '../database/spread/whole.ts'
 import {flushMaster} from '../database/cluster-flush.ts'
 import {servedKeys} from '../../execution/sizes/served-keys.ts'
+import {BLESS_COMMAND} from './bless.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -25,7 +26,7 @@ function del(c: Context): void {
   let deleted = 0
   c.effects.beginGroup()
   for (let i = 1; i < c.argc; i++) {
-    const node = c.lookup(i)
+    const node = c.lookupKey(i)
     if (node === 0) {
       c.missedDeletion(i)
       continue
@@ -121,4 +122,5 @@ export const KEY_COMMANDS: readonly CommandSpec[] = [
     flushdb: flush,
   }),
   ...OBJECT_COMMANDS,
+  BLESS_COMMAND,
 ]

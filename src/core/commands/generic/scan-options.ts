@@ -11,6 +11,9 @@ const COUNT_DEFAULT = 10
 /** COUNT is only a hint, and is capped so that one call does not delay other clients. */
 const COUNT_MAX = 4096
 
+/** The TYPE with which BLESS SCAN asks for the protected keys. */
+export const BLESSED_TYPE = 'no-evict'
+
 export interface ScanOptions {
   /** Null: everything matches. */
   pattern: Buffer | null
@@ -56,7 +59,7 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
       options.count = Number(count > COUNT_MAX ? COUNT_MAX : count)
     } else if (c.is(i, 'MATCH') && hasNext) {
       options.pattern = patternOf(c, ++i)
-    } else if (c.is(i, 'TYPE') && hasNext && /^(|cluster|db)scan$/.test(name)) {
+    } else if (c.is(i, 'TYPE') && hasNext && /^(|cluster|db|bless\|)scan$/.test(name)) {
       const type = c.text(++i).toLowerCase()
       options.type = MODULE_TYPES.keys().find((known) => known.toLowerCase() === type) ?? type
     } else if (c.is(i, 'SLOT') && hasNext && name === 'clusterscan') {
@@ -71,6 +74,11 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
     } else return refuse(c, ERR_SYNTAX)
   }
   return options
+}
+
+export function isOfType({keyspace}: Context, node: number, {type}: ScanOptions): boolean {
+  if (type === BLESSED_TYPE) return keyspace.blessed.has(keyspace.bucketOf(node), node)
+  return type === null || type === keyspace.types.of(node).name
 }
 
 /** True if these bytes match. As in Redis, the empty string matches only `*` (null here) and the empty pattern. */

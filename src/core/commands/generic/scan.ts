@@ -5,7 +5,7 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
-import {isMatch, patternOf, scanCursor, scanOptions} from './scan-options.ts'
+import {isMatch, patternOf, scanCursor, scanOptions, isOfType} from './scan-options.ts'
 import {startKeys} from './jobs-keys.ts'
 import {spreadKeys, spreadScan} from '../database/spread/whole.ts'
 import {scanDatabase} from '../database/walks.ts'
@@ -80,10 +80,6 @@ function walk(c: Context, cursor: number, end: number, options: ScanOptions, vis
     if (at === 0) bucket++
   }
   return bucket === end ? 0 : at * BUCKET_COUNT + bucket
-}
-
-function isOfType({types}: Context, node: number, {type}: ScanOptions): boolean {
-  return type === null || type === types.of(node).name
 }
 
 function isNamed({keyspace}: Context, node: number, {pattern}: ScanOptions): boolean {

@@ -1,8 +1,9 @@
-/** INFO keyspace. The average time to live is an estimate, from a few keys of buckets all over the keyspace. */
+/** INFO keyspace and databases. The average time to live is an estimate, from a few keys all over the keyspace. */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../storage/keyspace/node.ts'
 import {SAMPLED_SLOTS} from '../../execution/sizes/size-reports.ts'
 import {servedExpiringKeys, servedKeys} from '../../execution/sizes/served-keys.ts'
+import {databaseFigures} from '../../execution/sizes/database-figures.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 
@@ -16,6 +17,16 @@ export function keyspace(c: Context): readonly Field[] {
   const expiring = servedExpiringKeys(c.engine)
   const averageMs = expiring === 0 ? 0 : averageTtl(c)
   return [['db0', `keys=${keyCount},expires=${expiring},avg_ttl=${averageMs}`]]
+}
+
+/** This node's share of each database that it has used, or that has settings of its own. */
+export function databaseFields({engine}: Context): readonly Field[] {
+  return databaseFigures(engine).map(({db, ...figures}) => [
+    `kv_db${db}`,
+    Object.entries(figures)
+      .map((pair) => pair.join('='))
+      .join(),
+  ])
 }
 
 /**

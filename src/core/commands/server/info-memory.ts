@@ -39,7 +39,9 @@ function percent(part: number, whole: number): string {
 
 type MemoryGauges = Readonly<
   Record<
-    `${'used' | 'page' | 'extent' | 'resident' | 'heap' | 'peak' | 'max' | 'client' | 'link'}Bytes` | 'unlimited',
+    | `${'used' | 'page' | 'extent' | 'resident' | 'heap' | 'peak' | 'max' | 'client' | 'link' | 'saved'}Bytes`
+    | 'unlimited'
+    | 'compressed',
     number
   >
 >
@@ -55,6 +57,8 @@ export function memoryGauges(c: Context, facts: HostFacts): Figures & MemoryGaug
     ...{usedBytes, pageBytes, extentBytes, residentBytes, heapBytes, clientBytes},
     peakBytes: Math.max(stats.usedBytesPeak, usedBytes),
     linkBytes: cluster?.links.all.reduce((sum, link) => sum + link.unackedBytes, 0) ?? 0,
+    savedBytes: keyspace.compressed.savedBytes,
+    compressed: keyspace.compressed.count,
     maxBytes: eviction.maxBytes,
     unlimited: Number(eviction.maxBytes === 0 && !cluster?.self.isVoterOnly),
   }
@@ -102,6 +106,8 @@ export function memory(c: Context, facts: HostFacts, gauges: Figures = memoryGau
     ['mem_allocator', 'kv-slab'],
     ['active_defrag_running', defrag.isBusy ? 1 : 0],
     ['lazyfree_pending_objects', keyspace.hasGarbage ? 1 : 0],
+    ['kv_compressed_values', sizes.compressed],
+    ['kv_compression_saved_bytes', sizes.savedBytes],
   ]
 }
 

@@ -9,7 +9,7 @@ import {modeName, replicationFields} from '../cluster/cluster-role.ts'
 import {datalogFields} from '../cluster/datalog-fields.ts'
 import {aofFields, loadingFields} from './info-disk.ts'
 import {countersOr, ofCluster} from './info-figures.ts'
-import {keyspace} from './info-keyspace.ts'
+import {keyspace, databaseFields} from './info-keyspace.ts'
 import {memory, unacknowledgedBytes} from './info-memory.ts'
 import {clients, cpu} from './info-process.ts'
 import {commandCounters, commandstats, errorCounters, errorstats, latencystats, stats} from './info-stats.ts'
@@ -125,6 +125,7 @@ const SECTIONS: readonly Section[] = [
   ['cpu', 'CPU', (_, facts, cluster) => ofCluster(cpu(facts()), cluster), true],
   ['modules', 'Modules', modules, true],
   ['search', 'Search', searchFields, false],
+  ['databases', 'Databases', databaseFields, false],
   [
     'commandstats',
     'Commandstats',

@@ -17,7 +17,7 @@ function usage(c: Context): void {
     if (Number.isNaN(samples)) return c.fail(ERR_NOT_INTEGER)
     if (samples < 0) return c.fail(ERR_SYNTAX)
   } else if (c.argc !== 3) return c.fail(ERR_SYNTAX)
-  const node = c.peek(2)
+  const node = c.peekKey(2)
   if (node === 0) return c.out.null()
   c.out.integer(c.types.of(node).memoryBytes(node, samples === 0 ? Number.MAX_SAFE_INTEGER : samples))
 }

@@ -1,6 +1,6 @@
 /** Keeps the features of level 10 off while the cluster may still have nodes that lack them. */
 import {LEVEL_10} from '../../../base/feature-level.ts'
-import {OP_PARTS, PART_OF_SUGGESTIONS, isPartOp} from '../../../record/op.ts'
+import {OP_PARTS, PART_OF_SUGGESTIONS, isPartOp, OP_BLESS} from '../../../record/op.ts'
 import type {CommandPort} from '../../execution/context.ts'
 
 export function isAtLevel10({cluster}: CommandPort): boolean {
@@ -15,6 +15,7 @@ export function levelRefusal(engine: CommandPort, feature: string): string | nul
 
 /** Like `levelRefusal`, for a record that comes from a file or a payload. */
 export function partRefusal(engine: CommandPort, op: number, type: number): string | null {
+  if (op === OP_BLESS) return levelRefusal(engine, 'BLESS')
   const isSuggestion = (isPartOp(op) || op === OP_PARTS) && type === PART_OF_SUGGESTIONS
   return isSuggestion ? levelRefusal(engine, 'A dictionary of suggestions') : null
 }

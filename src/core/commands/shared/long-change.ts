@@ -78,11 +78,13 @@ export function storeSmall(key: LockedKey, until: number, fill: (add: () => void
   const {usage} = effects.keyspace
   const used = usage.afterWrite(key.find())
   const wasThere = change.node !== 0
+  const wasBlessed = effects.keyspace.blessed.hasKeyOf(change)
   effects.beginGroup()
   if (wasThere) effects.delete(change.bucket, change.node)
   change.node = 0
   fill(() => void (change.node = effects.apply(change)))
   usage.resume(change.node, used)
+  if (change.node !== 0 && wasBlessed) effects.setBlessed(change.bucket, change.node, true)
   if (change.node !== 0 && until !== NO_EXPIRY) effects.setExpiry(change.bucket, change.node, until)
   effects.endGroup()
   if (change.node === 0 && !wasThere) key.missedDeletion()

@@ -42,7 +42,7 @@ function get(c: Context): void {
 function set(c: Context): void {
   if (isKeyTooLong(c, 1)) return
   if (c.argc === 3) {
-    const node = c.lookup(1)
+    const node = c.lookupKey(1)
     if (takesSteps(c, c.request.len[2]!)) return setInSteps(c, {valueAt: 2, at: NO_EXPIRY})
     setFromArgs(c, 1, 2, node, NO_EXPIRY)
     c.notify(EVENT_STRING, 'set')
@@ -84,7 +84,7 @@ function comparisonOf(c: Context, i: number): number {
 
 function finishSet(c: Context, options: number, compared: number, at: number): void {
   const isOldWanted = (options & SET_GET) !== 0
-  const node = isOldWanted ? c.lookupRead(1) : c.lookup(1)
+  const node = isOldWanted ? c.lookupRead(1) : (options & SET_COMPARES) !== 0 ? c.lookup(1) : c.lookupKey(1)
   if (node !== 0 && !isString(c, node) && (options & (SET_GET | SET_COMPARES)) !== 0) return c.fail(ERR_WRONG_TYPE)
   const until = (options & SET_KEEPTTL) !== 0 && node !== 0 ? expireAt(c.keyspace.memory, node) : at
   if ((options & SET_DIGESTS) !== 0 && node !== 0) {
@@ -112,7 +112,7 @@ function finishSet(c: Context, options: number, compared: number, at: number): v
 
 function setnx(c: Context): void {
   if (isKeyTooLong(c, 1)) return
-  const node = c.lookup(1)
+  const node = c.lookupKey(1)
   if (node === 0) {
     if (takesSteps(c, c.request.len[2]!)) return setInSteps(c, {valueAt: 2, at: NO_EXPIRY, repliesOne: true})
     setFromArgs(c, 1, 2, 0, NO_EXPIRY)
@@ -125,7 +125,7 @@ function setWithTime(c: Context, unitMs: number): void {
   if (isKeyTooLong(c, 1)) return
   const at = expireTime(c, 2, unitMs, false, true)
   if (Number.isNaN(at)) return
-  const node = c.lookup(1)
+  const node = c.lookupKey(1)
   if (takesSteps(c, c.request.len[3]!)) return setInSteps(c, {valueAt: 3, at, isExpirySet: true})
   setFromArgs(c, 1, 3, node, at)
   c.notify(EVENT_STRING, 'set')
@@ -204,7 +204,7 @@ function msetnx(c: Context): void {
   if (c.argc % 2 === 0) return c.wrongArity()
   for (let i = 1; i < c.argc; i += 2) {
     if (isKeyTooLong(c, i)) return
-    if (c.lookup(i) !== 0) return c.out.integer(0)
+    if (c.lookupKey(i) !== 0) return c.out.integer(0)
   }
   setPairs(c)
   c.out.integer(1)
@@ -213,7 +213,7 @@ function msetnx(c: Context): void {
 function setPairs(c: Context): void {
   c.effects.beginGroup()
   for (let i = 1; i < c.argc; i += 2) {
-    setFromArgs(c, i, i + 1, c.lookup(i, c.hashAhead(i, 2)), NO_EXPIRY)
+    setFromArgs(c, i, i + 1, c.lookupKey(i, c.hashAhead(i, 2)), NO_EXPIRY)
     c.notify(EVENT_STRING, 'set', i)
   }
   c.effects.endGroup()

@@ -44,7 +44,7 @@ function exec(c: Context): void {
   }
   // Memory may have filled up since the commands were queued. Check now, before any of them is applied.
   const addsData = !failsWithoutBucket(session) && session.queue.some(({command}) => mayAddData(command))
-  session.isOutOfMemory = addsData && !engine.eviction.makeRoom()
+  session.isOutOfMemory = addsData && !engine.eviction.makeRoom(c.tag)
   if (session.isOutOfMemory && session.queue.some(({command}) => (command.bits & IS_DENY_OOM) !== 0)) {
     return abortTransaction(c, ERR_OUT_OF_MEMORY)
   }
@@ -85,7 +85,7 @@ function watch(c: Context): void {
   if (c.session.inTransaction) return c.fail('ERR WATCH inside MULTI is not allowed')
   for (let i = 1; i < c.argc; i++) if (isKeyTooLong(c, i)) return
   for (let i = 1; i < c.argc; i++) {
-    const node = c.peek(i)
+    const node = c.peekKey(i)
     // Delete the parts that have already expired, so that they do not count as a change later.
     if (node !== 0) expireParts(c, c.bucket, node, c.engine.roles.mayChange(c.bucket, node))
     c.effects.watches.watch(c.session, c.latin1(i))

@@ -72,7 +72,7 @@ export function admit(c: Context, found: Command): boolean {
   if (engine.isLoading && !passesLoading(c, command)) return false
   if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false
   const isQueued = session.inTransaction && (bits & IS_TRANSACTION_CONTROL) === 0
-  if (engine.eviction.isOver && !findsRoom(c, isQueued)) return false
+  if ((engine.eviction.isFull || engine.eviction.rules.hasLimits) && !findsRoom(c, isQueued)) return false
   // For a write that is queued on the standalone port, the database's master makes the write checks at EXEC.
   const isWrite = (bits & IS_WRITE) !== 0 && !(isQueued && session.database !== NO_DATABASE)
   const refusal = isWrite ? writeRefusal(engine, c.bucket) : null
@@ -86,16 +86,17 @@ export function admit(c: Context, found: Command): boolean {
   return false
 }
 
-/** Called when memory is full. Returns false if the request was refused, or waits for other nodes to evict. */
+/** Called when memory may be full. Returns false if the request was refused, or waits for other nodes to evict. */
 function findsRoom(c: Context, isQueued: boolean): boolean {
   const {command, session} = c
   const {eviction} = c.engine
   if (isQueued && isForwardedTransaction(c)) return true
   if (session.name === PUT_BACK_NAME && session.user === c.engine.users.root) return true
-  if ((command.bits & IS_DENY_OOM) !== 0 && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
+  if ((command.bits & IS_DENY_OOM) !== 0 && !eviction.makeRoom(c.tag)) return refuse(c, ERR_OUT_OF_MEMORY)
+  if (!eviction.isFull) return true
   const isAdding =
     command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)
-  if (isQueued || !isAdding || !eviction.isOver || !eviction.isShared || !eviction.helpers!.parks(session)) return true
+  if (isQueued || !isAdding || !eviction.isShared || !eviction.helpers!.parks(session)) return true
   c.verdict = PARKED
   return false
 }

@@ -15,7 +15,7 @@ export function expireWatched(c: Context): void {
   for (const key of c.session.watched) {
     const bytes = Buffer.from(key, 'latin1')
     const bucket = keyBucket(bytes, 0, bytes.length)
-    const node = keyspace.find(bucket, keyspace.hash(bytes, 0, bytes.length), bytes, 0, bytes.length)
+    const node = keyspace.locate(bucket, keyspace.hash(bytes, 0, bytes.length), bytes, 0, bytes.length)
     if (node === 0) continue
     // Leave the key in place if a job has locked it, if it is fenced, or if this node does not serve its bucket.
     const isOurs = engine.roles.mayChange(bucket, node)

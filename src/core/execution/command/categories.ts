@@ -23,7 +23,7 @@ const OWN: ReadonlyMap<string, readonly string[]> = new Map(
     keyspace: 'dbsize clusterscan',
     'keyspace dangerous': 'flushall flushdb swapdb keys restore restore-asking migrate',
     'set sortedset list dangerous': 'sort sort_ro',
-    dangerous: 'info',
+    dangerous: 'info bless|set bless|clear',
     'search write': 'ft.create ft.alter ft.aliasadd ft.aliasupdate ft.aliasdel ft.synupdate',
     'search write dangerous': 'ft.dropindex ft.drop',
     'admin dangerous': 'debug lastsave role',
@@ -35,7 +35,7 @@ export function categoriesOf({spec, fullName}: Command): readonly string[] {
   // A container command gets no group category, because that category would then include all its subcommands.
   const ofGroup = subcommands || fullName === 'pubsub|help' ? [] : [OF_GROUP[group] ?? group]
   const all = [
-    ...(OWN.get(fullName.replace(/\|.*/, '')) ?? ofGroup),
+    ...(OWN.get(fullName) ?? OWN.get(fullName.replace(/\|.*/, '')) ?? ofGroup),
     flags.includes('fast') ? 'fast' : 'slow',
     ...(flags.includes('write') ? ['write'] : []),
     ...(flags.includes('readonly') && group !== 'scripting' ? ['read'] : []),

@@ -176,6 +176,7 @@ const FOR_SUBSCRIBERS = new Set([
 const OF_WHOLE_DATABASE = new Set([
   'keys',
   'scan',
+  'bless|scan',
   'randomkey',
   'dbsize',
   'flushdb',

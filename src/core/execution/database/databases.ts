@@ -20,6 +20,8 @@ export class Database {
   /** Negative for the spread database, which has no single bucket. */
   readonly bucket: number
   readonly isSpread: boolean
+  /** The commands with keys that this node has run in the database. */
+  requestCount = 0
   /** Counts of the requests served here recently, indexed by entry node (`Session.entryIndex`). */
   readonly requests = new Uint32Array(NO_NODE + 1)
 

@@ -28,7 +28,7 @@ export class BlockedRequests implements BlockingPort {
 
   typeOf(bucket: number, key: Buffer): number {
     const {keyspace, now} = this.#engine
-    const node = keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
+    const node = keyspace.locate(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
     return node === 0 || keyspace.isExpired(node, now) ? TYPE_PART : typeOf(keyspace.memory, node)
   }
 

@@ -181,8 +181,8 @@ export class Runner implements ScriptRunner<Context> {
   #rightsOf(c: Context, {areDeclared, mayWrite, allowsOom, refusesCluster}: ScriptFlags): Rights | null {
     const {eviction} = c.engine
     const isReadOnly = (c.command.bits & IS_READ_ONLY) !== 0
-    const needsRoom = eviction.isOver && mayWrite && !isReadOnly && !allowsOom
-    const isFull = needsRoom && (c.session.inTransaction ? c.session.isOutOfMemory : !eviction.makeRoom())
+    const needsRoom = mayWrite && !isReadOnly && !allowsOom && eviction.lacksRoom(c.tag)
+    const isFull = needsRoom && (c.session.inTransaction ? c.session.isOutOfMemory : !eviction.makeRoom(c.tag))
     let refusal =
       refusesCluster && c.database === null ? "ERR Can not run script on cluster, 'no-cluster' flag is set." : null
     if (areDeclared && mayWrite) {

@@ -390,6 +390,7 @@ export class Parking {
     let left = 0
     const fault = this.#boundary.guard(session?.lastCommand ?? 'a job', () => {
       try {
+        if (job.bucket >= 0) this.#effects.keyspace.bucketBytes.enter(job.bucket)
         left = job.step(budget)
       } catch (error) {
         // Keep `abandon` from cancelling this job: that might free nodes that are already in the keyspace.

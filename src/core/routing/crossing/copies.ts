@@ -28,6 +28,7 @@ import type {QueuedCommand} from '../../execution/session/session.ts'
 
 /** A Redis reply for a key without an expiry, or for a missing one, is below this. */
 const FIRST_TIME = 0
+const NO_EVICT = 'NO-EVICT'
 
 export function onCopies(p: Planner, queued: QueuedCommand): Plan {
   const {command, request} = queued
@@ -48,13 +49,16 @@ export function* runOnCopies(
   const words = wordsOf(queued.request)
   const places = keyPlacesOf(queued).filter((i) => isCopied(words[i]!))
   const byName = Map.groupBy(places, (i) => words[i]!.toString('latin1'))
-  const keepsExpiry = queued.command.fullName === 'copy'
+  const isCopy = queued.command.fullName === 'copy'
   const sources = Array.from(byName.values(), ([i]) => words[i!]!)
-  const replies = yield {calls: sources.flatMap(readValue), holds: [bucket]}
+  const replies = yield {
+    calls: sources.flatMap((key) => (isCopy ? readKey(key) : [onKey('DUMP', key)])),
+    holds: [bucket],
+  }
   const calls = [...byName.values()].flatMap((own, n) => {
     const copy = p.temporary(bucket)
     for (const i of own) words[i] = copy
-    return writeValue(copy, replies[2 * n]!, keepsExpiry ? replies[2 * n + 1]! : null)
+    return writeValue(copy, isCopy ? replies : [replies[n]!])
   })
   const results = yield {calls: [...calls, callOf(bucket, words)], isLast}
   requireWritten(results.slice(0, -1))
@@ -66,15 +70,15 @@ export function* rename(p: Planner, {command, request}: QueuedCommand): Plan {
   const [, source, target] = wordsOf(request) as [Buffer, Buffer, Buffer]
   const isNx = command.fullName === 'renamenx'
   if (target.length > KEY_BYTES_MAX) return errorReply(ERR_TOO_LONG)
-  const looks = [...readValue(source), onKey('EXISTS', target)].map((call) => ({...call, isQuiet: true}))
+  const looks = [...readKey(source), onKey('EXISTS', target)].map((call) => ({...call, isQuiet: true}))
   const trial = {...onKey('SET', p.temporary(bucketOfKey(source)), ''), isQuiet: true}
   const replies = yield {calls: [...looks, trial], flags: NEEDS_ROOM | MAY_LACK_ROOM}
-  const [payload, time, isTaken, room] = replies as [Buffer, Buffer, Buffer, Buffer]
+  const [payload, , , isTaken, room] = replies as [Buffer, Buffer, Buffer, Buffer, Buffer]
   if (isNull(payload)) return errorReply(ERR_NO_SUCH_KEY)
   if (isNx && isTaken.equals(ONE)) return ZERO
   const copy = p.temporary(bucketOfKey(target))
   const away = onKey('RENAME', source, p.temporary(bucketOfKey(source)))
-  const calls = [away, ...writeValue(copy, payload, time), onKey('RENAME', copy, target)]
+  const calls = [away, ...writeValue(copy, replies), onKey('RENAME', copy, target)]
   // Redis renames when it is full. A full master refuses only a value whose own master has room for it.
   const results = yield {calls, flags: isErrorReply(room) ? IGNORES_ROOM : NEEDS_ROOM}
   requireWritten(results.slice(0, -1))
@@ -83,17 +87,23 @@ export function* rename(p: Planner, {command, request}: QueuedCommand): Plan {
   return isNx ? ONE : OK_REPLY
 }
 
-function readValue(key: Buffer): Call[] {
-  return [onKey('DUMP', key), {...onKey('PEXPIRETIME', key), isQuiet: true}]
+/** The calls that read a key's value, its expiry, and whether it is blessed. */
+function readKey(key: Buffer): Call[] {
+  const facts = [onKey('PEXPIRETIME', key), callOf(bucketOfKey(key), ['BLESS', 'GET', key])]
+  return [onKey('DUMP', key), ...facts.map((call) => ({...call, isQuiet: true}))]
 }
 
-/** The calls that give a key the value for which `readValue` has these replies. */
-function writeValue(key: Buffer, dumped: Buffer, time: Buffer | null): Call[] {
-  requireWritten([dumped])
-  const payload = bulkOf(dumped)
+/** The calls that give a key what the replies to `readKey` say, or only the value if the others are left out. */
+function writeValue(key: Buffer, [dumped, time, blessing]: readonly Buffer[]): Call[] {
+  requireWritten([dumped!])
+  const payload = bulkOf(dumped!)
   if (payload === null) return []
-  const until = time === null ? -1 : integerOf(time)
-  return [onKey('RESTORE', key, '0', payload), ...(until < FIRST_TIME ? [] : [onKey('PEXPIREAT', key, `${until}`)])]
+  const until = time === undefined ? -1 : integerOf(time)
+  return [
+    onKey('RESTORE', key, '0', payload),
+    ...(blessing?.includes(NO_EVICT) ? [callOf(bucketOfKey(key), ['BLESS', 'SET', key, NO_EVICT])] : []),
+    ...(until < FIRST_TIME ? [] : [onKey('PEXPIREAT', key, `${until}`)]),
+  ]
 }
 
 /** Ends the transaction if a step that cannot fail on one server has failed. */

@@ -235,7 +235,12 @@ export class BatchRunner implements RunningBatch {
     this.isWrite = isWrite
     this.#session.isDirty ||= header.isWatchLost
     // Close the open group first: eviction changes other buckets, and commands without keys may do anything.
-    if (command === null || command.firstKey === 0 || (command.bits & HAS_OWN_GROUP) !== 0 || eviction.isOver)
+    if (
+      command === null ||
+      command.firstKey === 0 ||
+      (command.bits & HAS_OWN_GROUP) !== 0 ||
+      eviction.lacksRoom(header.tag)
+    )
       this.close()
     return RUNS
   }

@@ -45,7 +45,7 @@ export function callProblem(c: Context, command: Command, {database, flags}: Cal
   const fenced = hasFence(engine) ? fenceError(engine, database, {command, request}) : null
   if (fenced !== null) return fenced
   const needsRoom = (flags & (NEEDS_ROOM | IGNORES_ROOM)) === NEEDS_ROOM && (command.bits & IS_DENY_OOM) !== 0
-  if (needsRoom && eviction.isOver && !eviction.makeRoom()) return ERR_OUT_OF_MEMORY
+  if (needsRoom && !eviction.makeRoom(c.tag)) return ERR_OUT_OF_MEMORY
   if ((flags & OF_BUNDLE) !== 0 && engine.blocking.keyCount + engine.commits.sleepers.keyCount > 0) {
     const name = c.latin1(1)
     if (engine.blocking.isWaitedFor(name) || engine.commits.sleepers.isWaitedFor(name)) return ERR_BUNDLE

@@ -365,7 +365,7 @@ function pauseSetback({isOfClient}: Pause): Setback {
 }
 
 /** Evicts before the buckets are held, which would protect their keys. True if the session waits for other nodes. */
-function waitsForRoom({engine: {eviction}, session}: Context, branch: Branch, {flags}: CallMode): boolean {
-  if (!eviction.isOver || (flags & NEEDS_ROOM) === 0 || branch.buckets.size > 0 || !eviction.makeRoom()) return false
-  return eviction.isOver && eviction.isShared && eviction.helpers!.parks(session)
+function waitsForRoom({engine: {eviction}, session, tag}: Context, branch: Branch, {flags}: CallMode): boolean {
+  if ((flags & NEEDS_ROOM) === 0 || branch.buckets.size > 0 || !eviction.makeRoom(tag)) return false
+  return eviction.isFull && eviction.isShared && eviction.helpers!.parks(session)
 }

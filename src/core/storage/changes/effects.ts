@@ -19,7 +19,7 @@ import {assert} from '../../../base/assert.ts'
 import {keyBucket} from '../../../base/crc16.ts'
 import {Change, NO_EXPIRY, PartsReader, type LongFrame} from '../../../record/codec.ts'
 import {flushMark} from '../../../record/flush-mark.ts'
-import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST, OP_SET, OP_SET_RANGE} from '../../../record/op.ts'
+import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST, OP_SET, OP_SET_RANGE, OP_BLESS, OP_UNBLESS} from '../../../record/op.ts'
 import {expireAt, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents, type KeyEventListener} from './events.ts'
 import {NotApplied, isOutOfMemory} from './not-applied.ts'
@@ -216,6 +216,19 @@ export class Effects extends BatchFeed {
     return this.#applyOwn(at === NO_EXPIRY ? OP_PERSIST : OP_EXPIRE_AT, bucket, node)
   }
 
+  /** Protects the key from eviction, or ends that. Returns false if nothing changes. */
+  setBlessed(bucket: number, node: number, isBlessed: boolean): boolean {
+    if (this.keyspace.blessed.has(bucket, node) === isBlessed) return false
+    this.#applyOwn(isBlessed ? OP_BLESS : OP_UNBLESS, bucket, node)
+    return true
+  }
+
+  /** Applies a BLESS whose key does not exist yet. */
+  applyToName(change: Change): void {
+    this.record(change)
+    this.keyspace.apply(change)
+  }
+
   #applyOwn(op: number, bucket: number, node: number): number {
     const {own} = this
     this.keyspace.aim(own, bucket, node)
@@ -249,12 +262,14 @@ export class Effects extends BatchFeed {
   clearExcept(bucket: number, kept: readonly number[]): void {
     this.willChange(bucket)
     this.beginGroup()
+    const blessed = kept.filter((node) => this.keyspace.blessed.has(bucket, node))
     for (const node of kept) this.keyspace.detach(bucket, node)
     this.#clear(bucket)
     for (const node of kept) {
       this.keyspace.enterNode(bucket, 0, node)
-      this.#recordWhole(bucket, node)
+      this.keyspace.compressed.reading(bucket, node, (plain) => this.#recordWhole(bucket, plain))
     }
+    for (const node of blessed) this.setBlessed(bucket, node, true)
     this.endGroup()
   }
 
@@ -282,7 +297,7 @@ export class Effects extends BatchFeed {
   has(key: Buffer): boolean {
     const {keyspace} = this
     const bucket = keyBucket(key, 0, key.length)
-    return keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length) !== 0
+    return keyspace.locate(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length) !== 0
   }
 
   /** Deletes a key that has expired, if this node may do so. */
@@ -368,9 +383,22 @@ export class Effects extends BatchFeed {
       watches.touch(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
       watches.touch(change.key, change.keyOff, change.keyLen)
     }
+    const isBlessed = keyspace.blessed.has(change.bucket, node)
+    if (!keyspace.blessed.isEmpty) this.#forgetBlessings(change, node)
     this.#makeWay(change)
     this.#undo?.rename(change, node)
-    return keyspace.rename(change, node)
+    const fresh = keyspace.rename(change, node)
+    if (isBlessed) this.setBlessed(change.bucket, fresh, true)
+    return fresh
+  }
+
+  /** Does for both keys of a rename what their records of DELETE do on a replica. */
+  #forgetBlessings(target: Change, source: number): void {
+    this.keyspace.aim(this.own, target.bucket, source)
+    for (const key of [target, this.own]) {
+      this.#undo?.noteBlessing(key)
+      this.keyspace.blessed.set(key, false)
+    }
   }
 
   /**
@@ -385,6 +413,9 @@ export class Effects extends BatchFeed {
     if (target !== 0) keyspace.usage.carry(target, value)
     this.#makeWay(own)
     keyspace.enterNode(bucket, 0, value)
+    // The job's record of DELETE has ended the protection on the replicas.
+    own.op = OP_BLESS
+    if (keyspace.blessed.hasKeyOf(own)) this.record(own)
     own.letGo()
   }
 

@@ -4,9 +4,10 @@
  */
 import {SHARED_READ_BYTES} from '../../../constants.ts'
 import {Change, RecordCursor} from '../../../record/codec.ts'
-import {OP_RECEIPT} from '../../../record/op.ts'
+import {OP_RECEIPT, OP_DELETE, OP_EXPIRE_AT, OP_SET, OP_BLESS} from '../../../record/op.ts'
 import {PREFETCH_MAX, Prefetch} from '../keyspace/prefetch.ts'
 import {readIntent} from '../../../record/intent.ts'
+import {isCompressed} from '../keyspace/node.ts'
 import type {Effects} from './effects.ts'
 
 /**
@@ -17,13 +18,16 @@ const CACHED_KEYS_MAX = 20_000
 
 export class Replay {
   readonly #effects: Effects
+  readonly #isLoading: boolean
   readonly #change = new Change()
   readonly #ahead = new RecordCursor()
   readonly #prefetch: Prefetch
   /** The number of upcoming records whose keys are already prefetched. */
   #warm = 0
 
-  constructor(effects: Effects) {
+  /** `isLoading`: the records come from a file, and nothing else uses the keyspace meanwhile. */
+  constructor(effects: Effects, isLoading = false) {
+    this.#isLoading = isLoading
     this.#effects = effects
     this.#prefetch = new Prefetch(effects.keyspace)
   }
@@ -44,9 +48,14 @@ export class Replay {
       else keyspace.intents.apply(bucket, intent)
     } else {
       change.hash = keyspace.hash(buf, keyOff, keyLen)
-      change.node = keyspace.find(bucket, change.hash, buf, keyOff, keyLen)
+      const needsValue =
+        record.op !== OP_SET && record.op !== OP_DELETE && record.op !== OP_EXPIRE_AT && record.op < OP_BLESS
+      change.node = keyspace.locate(bucket, change.hash, buf, keyOff, keyLen)
+      if (needsValue && change.node !== 0 && isCompressed(keyspace.memory, change.node))
+        change.node = keyspace.compressed.restore(bucket, change.hash, change.node)
       keyspace.types.apply(change)
       keyspace.watcher?.catchUp()
+      if (this.#isLoading) keyspace.compressor.keepUp()
     }
     if (buf.length > SHARED_READ_BYTES) change.letGo()
   }

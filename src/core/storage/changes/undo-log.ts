@@ -20,10 +20,11 @@ import {
   OP_SET,
   OP_SET_RANGE,
   isPartOp,
+  OP_BLESS,
+  OP_UNBLESS,
 } from '../../../record/op.ts'
 import {PAGE_SHIFT} from '../keyspace/memory.ts'
 import {
-  FLAGS_KEPT,
   expireAt,
   isLarge,
   keyLength,
@@ -34,6 +35,7 @@ import {
   valueLength,
   valueOffset,
   writeBytes,
+  isCompressed,
 } from '../keyspace/node.ts'
 import {ENTRY_BYTES, UndoEntries} from './undo-entries.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
@@ -88,6 +90,9 @@ export class UndoLog {
   /** Notes how to undo the change, and applies it. */
   apply(change: Change): number {
     const old = change.node
+    if (change.op >= OP_BLESS || (change.op === OP_DELETE && this.#keyspace.blessed.hasKeyOf(change)))
+      this.noteBlessing(change)
+    if (change.op >= OP_BLESS) return this.#keyspace.apply(change)
     const isCovered = old === this.#covered || this.#note(change)
     const isDetached = old !== change.node
     this.isMidChange = true
@@ -102,7 +107,7 @@ export class UndoLog {
   #note(change: Change): boolean {
     const {memory, types} = this.#keyspace
     const {node, op} = change
-    if (node === 0 || op === OP_DELETE) this.clearKey(change)
+    if (node === 0 || op === OP_DELETE || (op === OP_SET && isCompressed(memory, node))) this.clearKey(change)
     else if (op === OP_EXPIRE_AT || op === OP_PERSIST) {
       this.#begin(change, 0)
       this.#entries.end(change, OP_EXPIRE_AT, 0, expireAt(memory, node), 0, 0)
@@ -134,6 +139,13 @@ export class UndoLog {
     change.node = 0
   }
 
+  /** Notes whether the change's key is blessed now. Like `clearKey`, it cannot stop the script. */
+  noteBlessing(change: Change): void {
+    this.#covered = -1
+    this.#entries.begin(change, 0)
+    this.#entries.end(change, this.#keyspace.blessed.hasKeyOf(change) ? OP_BLESS : OP_UNBLESS, 0, NO_EXPIRY, 0, 0)
+  }
+
   /** Saves a copy of the key's value, which must not be large, before it is modified in place. */
   copy(change: Change): void {
     const {memory} = this.#keyspace
@@ -142,7 +154,7 @@ export class UndoLog {
     const length = valueLength(memory, node)
     this.#begin(change, length)
     this.#entries.put(pageBytes(memory, node), valueOffset(memory, node), length, memory.views[node >>> PAGE_SHIFT])
-    this.#entries.end(change, WAS_COPIED, nodeFlags(memory, node) & FLAGS_KEPT, expireAt(memory, node), 0, length)
+    this.#entries.end(change, WAS_COPIED, nodeFlags(memory, node), expireAt(memory, node), 0, length)
   }
 
   /** Notes the old name of `node`, whose value is about to move to the change's key. */
@@ -231,7 +243,9 @@ export class UndoLog {
       entry.setKey(part, partOff, partLen)
       entry.hash = keyspace.hash(part, partOff, partLen)
       keyspace.rename(entry, node)
-    } else entry.node = keyspace.types.apply(entry)
+    } else if (op !== OP_DELETE) entry.node = keyspace.types.apply(entry)
+    // The key's protection has entries of its own.
+    else if (node !== 0) keyspace.remove(bucket, node)
     if (op === OP_SET_RANGE) keyspace.types.strings.resize(entry, entry.at)
   }
 

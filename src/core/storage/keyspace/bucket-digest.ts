@@ -54,7 +54,9 @@ export class BucketDigest {
       if (this.#open.length > 0) this.#stepOpen()
       else if (this.#isLastSlot) this.isDone = true
       else {
-        this.#cursor = keyspace.dict.scan(keyspace.table(this.#bucket), this.#cursor, this.#addKey)
+        this.#cursor = keyspace.dict.scan(keyspace.table(this.#bucket), this.#cursor, (node) =>
+          keyspace.compressed.reading(this.#bucket, node, this.#addKey),
+        )
         this.#isLastSlot = this.#cursor === 0
       }
     }

@@ -13,7 +13,7 @@
  */
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
-import {OP_EXPIRE_AT, OP_RECEIPT} from '../../../record/op.ts'
+import {OP_EXPIRE_AT, OP_RECEIPT, OP_BLESS} from '../../../record/op.ts'
 import {RECEIPT_HEAD_BYTES, writeReceiptHead, type Receipt} from '../../../record/receipt.ts'
 import {expireAt, isLarge, tableOf} from './node.ts'
 import {LongValue} from './long-value.ts'
@@ -87,7 +87,7 @@ export class BucketSnapshot {
       return 0
     }
     if (this.#listens) this.#listen()
-    const {dict} = this.#effects.keyspace
+    const {dict, compressed} = this.#effects.keyspace
     const table = this.#effects.keyspace.table(this.bucket)
     while (left > 0) {
       if (this.#values.length > 0) {
@@ -114,7 +114,7 @@ export class BucketSnapshot {
         continue
       }
       this.#cursor = dict.scan(table, this.#cursor, (node) => {
-        left -= this.#visit(node)
+        left -= compressed.reading(this.bucket, node, this.#visit)
       })
       left -= 0.25
       this.#isLastSlot = this.#cursor === 0
@@ -142,7 +142,7 @@ export class BucketSnapshot {
   }
 
   /** Writes the key, or queues a large value for later steps. Returns the budget spent. */
-  #visit(node: number): number {
+  readonly #visit = (node: number): number => {
     const {keyspace} = this.#effects
     const {memory, types} = keyspace
     const type = types.of(node)
@@ -160,6 +160,7 @@ export class BucketSnapshot {
       cost += type.parts === null ? this.#writePart(type.code) : this.#writeNow()
     })
     if (type.parts !== null) this.#writeExpiry(node)
+    this.#writeBlessing()
     return cost
   }
 
@@ -176,6 +177,7 @@ export class BucketSnapshot {
     this.#change.setKey(key, 0, key.length)
     if (value.isWalked) {
       this.#writeExpiry(node)
+      this.#writeBlessing()
       this.#open.pop()
       return 1
     }
@@ -232,6 +234,12 @@ export class BucketSnapshot {
     if (this.#packer?.end(at) || at === NO_EXPIRY) return
     this.#change.op = OP_EXPIRE_AT
     this.#change.at = at
+    this.#write()
+  }
+
+  #writeBlessing(): void {
+    if (!this.#effects.keyspace.blessed.hasKeyOf(this.#change)) return
+    this.#change.op = OP_BLESS
     this.#write()
   }
 

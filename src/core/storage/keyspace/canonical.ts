@@ -2,7 +2,7 @@
  * The canonical snapshot of a bucket: the same contents give the same bytes, whatever their history or layout in
  * memory. Two copies of a bucket are equal if these snapshots are, so a hash of the snapshot is a hash of the state.
  *
- *   for each key, in byte order:  u32 length, key, type (TYPE_* of node.ts),
+ *   for each key, in byte order:  u32 length, key, type (TYPE_* of node.ts, plus 128 if blessed),
  *                                 expiry (float64, Unix ms, Infinity = none), then
  *     for a string                u32 length, value
  *     for a value with parts      u32 count, then for each part, in byte order:
@@ -13,6 +13,8 @@
 import {Change} from '../../../record/codec.ts'
 import {expireAt, keyLength, keyOffset, pageBytes} from './node.ts'
 import type {Keyspace} from './keyspace.ts'
+
+const BLESSED = 128
 
 interface Part {
   readonly name: Buffer
@@ -25,8 +27,12 @@ export function canonicalSnapshot(keyspace: Keyspace, bucket: number): Buffer {
   const pieces: Buffer[] = []
   for (const {key, node} of sortedKeys(keyspace, bucket)) {
     const type = keyspace.types.of(node)
-    const parts = sortedParts(keyspace, node)
-    pieces.push(...bytes(key), Buffer.from([type.code]), time(expireAt(keyspace.memory, node)))
+    const parts = keyspace.compressed.reading(bucket, node, (plain) => sortedParts(keyspace, plain))
+    pieces.push(
+      ...bytes(key),
+      Buffer.from([type.code | (keyspace.blessed.has(bucket, node) ? BLESSED : 0)]),
+      time(expireAt(keyspace.memory, node)),
+    )
     if (type.parts === null) {
       pieces.push(...bytes(parts[0]!.value))
       continue
@@ -54,8 +60,8 @@ function sortedKeys(keyspace: Keyspace, bucket: number): {key: Buffer; node: num
 function sortedParts(keyspace: Keyspace, node: number): Part[] {
   const parts: Part[] = []
   keyspace.types.of(node).each(node, new Change(), ({part, partOff, partLen, value, valueOff, valueLen, at}) => {
-    const name = part.subarray(partOff, partOff + partLen)
-    parts.push({name, value: value.subarray(valueOff, valueOff + valueLen), at})
+    const name = Buffer.from(part.subarray(partOff, partOff + partLen))
+    parts.push({name, value: Buffer.from(value.subarray(valueOff, valueOff + valueLen)), at})
   })
   return parts.sort((a, b) => Buffer.compare(a.name, b.name))
 }

@@ -5,11 +5,10 @@
  *
  * It works in small steps, and only while at least a tenth of the pages' bytes is unused.
  */
-import {KIND_NODES, PAGE_SHIFT} from './memory.ts'
+import {PAGE_SHIFT} from './memory.ts'
 import {
   FLAG_EXPIRES,
   FLAG_LARGE,
-  FLAG_LIVE,
   TYPE_PART,
   keyLength,
   keyOffset,
@@ -134,7 +133,7 @@ export class Defrag {
       const node = (page << PAGE_SHIFT) | this.#granule
       this.#granule += step
       left--
-      if ((nodeFlags(memory, node) & FLAG_LIVE) !== 0) this.#move(node)
+      if (nodeFlags(memory, node) !== 0) this.#move(node)
     }
     if (left > 0) {
       memory.endEvacuation()
@@ -155,7 +154,9 @@ export class Defrag {
     const table = this.#tableOf(node)
     if (table === 0) return
     const capacity = memory.capacity(node)
-    const fresh = memory.alloc(capacity, KIND_NODES)
+    const fresh = memory.alloc(capacity, memory.kindOf(node >>> PAGE_SHIFT))
+    // The compressor may be halfway through the old page.
+    if (memory.isPlainPage(fresh >>> PAGE_SHIFT)) memory.isDirty[fresh >>> PAGE_SHIFT] = 1
     const from = (node & ((1 << PAGE_SHIFT) - 1)) << 3
     const to = (fresh & ((1 << PAGE_SHIFT) - 1)) << 3
     memory.bytes[node >>> PAGE_SHIFT]!.copy(memory.bytes[fresh >>> PAGE_SHIFT]!, to, from, from + capacity)

@@ -6,14 +6,12 @@
  * There are 8,192 slots of 1,024 ms each, so a node that expires in more than 2.3 hours is skipped once per revolution.
  * Nodes that are due before the wheel's position, as after the clock went back, wait in a separate *late list*.
  */
-import {NO_EXPIRY, WORD_WHEEL_NEXT, WORD_WHEEL_PREVIOUS, expireAt, nodeFlags, setFlags, setWord, word} from './node.ts'
+import {NO_EXPIRY, WORD_WHEEL_NEXT, WORD_WHEEL_PREVIOUS, expireAt, isLate, setLate, setWord, word} from './node.ts'
 import type {Memory} from './memory.ts'
 
 const SLOT_MS = 1024
 const SLOTS = 8192
 const LATE_SLOT = SLOTS
-/** Set while the node is in the late list. This bit shares the flags byte of node.ts. */
-const FLAG_LATE = 32
 /** A postponed node is offered again after this time. */
 const POSTPONE_MS = 100
 /**
@@ -72,7 +70,7 @@ export class ExpiryWheel {
 
   #linkAt(node: number, slot: number): void {
     const memory = this.#memory
-    if (slot === LATE_SLOT) setFlags(memory, node, nodeFlags(memory, node) | FLAG_LATE)
+    setLate(memory, node, slot === LATE_SLOT)
     const head = this.#heads[slot]!
     setWord(memory, node, WORD_WHEEL_PREVIOUS, 0)
     setWord(memory, node, WORD_WHEEL_NEXT, head)
@@ -95,14 +93,13 @@ export class ExpiryWheel {
     if (next !== 0) setWord(memory, next, WORD_WHEEL_PREVIOUS, previous)
     if (previous !== 0) setWord(memory, previous, WORD_WHEEL_NEXT, next)
     else this.#heads[this.#slotOf(node)] = next
-    setFlags(memory, node, nodeFlags(memory, node) & ~FLAG_LATE)
     this.#size--
   }
 
   /** Keeps a due node that cannot be removed yet in the late list, so that later calls of `advance` offer it again. */
   postpone(node: number): void {
     this.#noteLate(this.#now + POSTPONE_MS)
-    if ((nodeFlags(this.#memory, node) & FLAG_LATE) !== 0) return
+    if (isLate(this.#memory, node)) return
     this.unlink(node)
     this.#linkAt(node, LATE_SLOT)
   }
@@ -239,7 +236,7 @@ export class ExpiryWheel {
   }
 
   #slotOf(node: number): number {
-    if ((nodeFlags(this.#memory, node) & FLAG_LATE) !== 0) return LATE_SLOT
+    if (isLate(this.#memory, node)) return LATE_SLOT
     return Math.floor(expireAt(this.#memory, node) / SLOT_MS) % SLOTS
   }
 }

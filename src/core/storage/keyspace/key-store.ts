@@ -4,7 +4,8 @@
  * This class knows keys and their expiry, and leaves the values to the types (../types/). It makes no decisions, emits
  * no record and does not read the clock. `Effects` is its only writer while a node serves.
  *
- * A pointer to a node stays valid until the next call that changes that key; writers return the new one.
+ * A pointer to a node stays valid until the next call that changes that key; writers return the new one. `find` counts
+ * as such a call for a compressed key, because it restores the value.
  *
  * Hot path: `find`, `makeNode` and `enterNode`, measured by `npm run bench`.
  */
@@ -13,12 +14,11 @@ import {keyBucket} from '../../../base/crc16.ts'
 import {hashBytes} from './hash.ts'
 import {DESCRIPTOR_BYTES, Dict} from './dict.ts'
 import {ExpiryWheel} from './expiry-wheel.ts'
-import {KIND_FIXED, KIND_NODES, Memory} from './memory.ts'
+import {KIND_COMPRESSED, KIND_FIXED, KIND_NODES, Memory, PAGE_SHIFT} from './memory.ts'
 import {
-  FLAGS_KEPT,
   FLAG_EXPIRES,
   FLAG_LARGE,
-  FLAG_LIVE,
+  FLAG_PLAIN,
   NO_EXPIRY,
   blockBytes,
   expireAt,
@@ -33,12 +33,22 @@ import {
   valueOffset,
   writeBytes,
   writeHead,
+  isCompressed,
+  isCompressible,
+  setUsed,
+  usedBits,
+  typeOf,
+  TYPE_LIST,
+  TYPE_STREAM,
+  valueRoom,
 } from './node.ts'
-import {OP_CLEAR, OP_DELETE, OP_PERSIST} from '../../../record/op.ts'
+import {OP_CLEAR, OP_DELETE, OP_PERSIST, OP_BLESS, OP_UNBLESS} from '../../../record/op.ts'
 import {ServedCounts} from './served-counts.ts'
 import {TagCounts} from './tag-counts.ts'
 import {Usage} from './usage.ts'
 import {BucketGroups} from './bucket-groups.ts'
+import {BucketBytes} from './bucket-bytes.ts'
+import {BlessedKeys} from './blessed-keys.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {KeyWatcher} from './key-watcher.ts'
 
@@ -56,6 +66,10 @@ export abstract class KeyStore {
   readonly seed: number
   readonly tags: TagCounts = new TagCounts(this)
   readonly served = new ServedCounts()
+  readonly bucketBytes: BucketBytes
+  readonly blessed: BlessedKeys
+  /** By bucket: its lists and streams. */
+  readonly queueCounts = new Int32Array(BUCKET_COUNT)
 
   /** Notified before each change of a key, to keep search indexes current. Null while there is no search index. */
   watcher: KeyWatcher | null = null
@@ -66,12 +80,12 @@ export abstract class KeyStore {
   readonly #buckets: number
   readonly #groups = new BucketGroups((bucket) => this.bucketCount(bucket))
   /** Tables whose nodes wait to be freed. */
-  readonly #garbage: number[] = []
+  readonly #garbage: {readonly table: number; readonly bucket: number}[] = []
   /**
    * Callbacks that free the other blocks of deleted values. Each frees about `blocks` blocks per call, and returns true
    * when it is done.
    */
-  readonly #remains: ((blocks: number) => boolean)[] = []
+  readonly #remains: {readonly free: (blocks: number) => boolean; readonly bucket: number}[] = []
   #freedNodes = 0
 
   /** `seed`: 32 random bits for the hash. `now`: Unix ms. */
@@ -83,10 +97,18 @@ export abstract class KeyStore {
     this.usage = new Usage(this.memory, this.seed)
     this.#buckets = this.memory.alloc(BUCKET_COUNT * DESCRIPTOR_BYTES, KIND_FIXED)
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.dict.reset(this.table(bucket))
+    this.blessed = new BlessedKeys(this.memory)
+    this.bucketBytes = new BucketBytes(this.memory, this.served)
   }
 
   /** Returns the hooks of a large value's type: `release` when its node is freed, and `moved` after it was copied. */
   protected abstract partsOf(node: number): {release(node: number): void; moved(node: number): void}
+
+  /** The keys' compressed values (../compression/compressed-values.ts). */
+  abstract readonly compressed: {
+    restore(bucket: number, hash: number, node: number): number
+    note(node: number, sign: 1 | -1): void
+  }
 
   /** Descriptor of the bucket's index. */
   table(bucket: number): number {
@@ -113,19 +135,30 @@ export abstract class KeyStore {
 
   /** Includes the bucket's keys in the `served` totals, or excludes them. */
   setServed(bucket: number, isServed: boolean): void {
+    this.bucketBytes.willServe(bucket, isServed)
     this.served.setServed(bucket, isServed, this.bucketCount(bucket), this.bucketExpiring(bucket))
   }
 
   /** The key's node, or 0; an expired key is still found. */
   find(bucket: number, hash: number, bytes: Uint8Array, offset: number, length: number): number {
+    const node = this.locate(bucket, hash, bytes, offset, length)
+    return node !== 0 && isCompressed(this.memory, node) ? this.compressed.restore(bucket, hash, node) : node
+  }
+
+  /** Like `find`, for a caller that does not read the value, which may be compressed. */
+  locate(bucket: number, hash: number, bytes: Uint8Array, offset: number, length: number): number {
+    this.bucketBytes.enter(bucket)
     return this.dict.find(this.table(bucket), hash, bytes, offset, length)
   }
 
   /**
-   * Applies a change that does not depend on the key's type: CLEAR, DELETE, PERSIST or EXPIRE_AT. Returns the key's
-   * node afterwards, or 0 if the key is gone.
+   * Applies a change that does not depend on the key's type: CLEAR, DELETE, PERSIST, EXPIRE_AT, BLESS or UNBLESS.
+   * Returns the key's node afterwards, or 0 if the key is gone.
    */
-  apply({op, bucket, node, at}: Change): number {
+  apply(change: Change): number {
+    const {op, bucket, node, at} = change
+    if (op === OP_DELETE || op >= OP_BLESS) this.blessed.set(change, op === OP_BLESS)
+    if (op === OP_BLESS || op === OP_UNBLESS) return node
     if (op === OP_CLEAR) this.clearBucket(bucket)
     else if (node !== 0 && op === OP_DELETE) this.remove(bucket, node)
     else if (node !== 0) return this.setExpiry(bucket, node, op === OP_PERSIST ? NO_EXPIRY : at)
@@ -146,6 +179,8 @@ export abstract class KeyStore {
 
   #takeOut(bucket: number, node: number): void {
     this.watcher?.willRemove(bucket, node)
+    this.bucketBytes.enter(bucket)
+    this.#countQueue(bucket, node, -1)
     this.dict.remove(this.table(bucket), node)
     this.#count(bucket, -1)
     this.tags.count(bucket, node, -1)
@@ -177,10 +212,11 @@ export abstract class KeyStore {
   rename(change: Change, node: number): number {
     const {memory} = this
     const {bucket} = change
-    const flags = nodeFlags(memory, node) & FLAGS_KEPT
+    const flags = nodeFlags(memory, node)
     const bytes = valueLength(memory, node)
     this.watcher?.willChange(bucket, node)
-    const fresh = this.makeNode(change, flags, bytes)
+    this.bucketBytes.enter(bucket)
+    const fresh = this.#allocNode(flags, change.key, change.keyOff, change.keyLen, bytes)
     this.#copyValue(node, fresh, flags, bytes)
     if ((flags & FLAG_EXPIRES) !== 0) setExpireAt(memory, fresh, expireAt(memory, node))
     this.#takeOut(bucket, node)
@@ -193,13 +229,16 @@ export abstract class KeyStore {
   clearBucket(bucket: number): void {
     const table = this.table(bucket)
     const count = this.dict.count(table)
+    this.blessed.clear(bucket)
     if (count === 0) return
     this.watcher?.willClear(bucket)
     this.expiringCount -= this.dict.expiring(table)
     this.served.add(bucket, 0, -this.dict.expiring(table))
     this.#count(bucket, -count)
     this.tags.cleared(bucket)
-    this.#garbage.push(this.dict.detach(table))
+    this.queueCounts[bucket] = 0
+    this.bucketBytes.enter(bucket)
+    this.#garbage.push({table: this.dict.detach(table), bucket})
   }
 
   get hasGarbage(): boolean {
@@ -208,17 +247,20 @@ export abstract class KeyStore {
 
   /** Queues a callback that frees, in steps, the blocks of a deleted value that are not in a table. See `#remains`. */
   collectLater(free: (blocks: number) => boolean): void {
-    this.#remains.push(free)
+    this.#remains.push({free, bucket: this.bucketBytes.current})
   }
 
   /** Frees about `budget` nodes of cleared buckets and deleted large values. Returns the remaining budget. */
   collect(budget: number): number {
     let left = budget
     for (; left > 0 && this.#remains.length > 0; left -= CLEAR_STEP) {
-      if (this.#remains.at(-1)!(CLEAR_STEP)) this.#remains.pop()
+      const {free, bucket} = this.#remains.at(-1)!
+      this.bucketBytes.enter(bucket)
+      if (free(CLEAR_STEP)) this.#remains.pop()
     }
     while (left > 0 && this.#garbage.length > 0) {
-      const dict = this.#garbage[this.#garbage.length - 1]!
+      const {table: dict, bucket} = this.#garbage.at(-1)!
+      this.bucketBytes.enter(bucket)
       // Freeing a key may push its value's table onto `#garbage`. The current table is then finished later.
       const before = this.#garbage.length
       const freed = this.#freedNodes
@@ -245,12 +287,13 @@ export abstract class KeyStore {
       this.dict.clear(table, Number.MAX_SAFE_INTEGER, this.#releaseVisitor)
       this.memory.free(table)
     } else {
-      this.#garbage.push(table)
+      this.#garbage.push({table, bucket: this.bucketBytes.current})
     }
   }
 
   /** Frees a key's node that is not in any index, because it was detached or never entered. */
   dropDetached(node: number): void {
+    this.bucketBytes.enter(this.bucketOf(node))
     // `release` unlinks an expiring node from the wheel, so the node must be linked first.
     if (expireAt(this.memory, node) !== NO_EXPIRY) this.wheel.link(node)
     this.release(node)
@@ -265,7 +308,7 @@ export abstract class KeyStore {
   isReachable(bucket: number, node: number): boolean {
     const memory = this.memory
     const bytes = pageBytes(memory, node)
-    return this.find(bucket, this.hashOf(node), bytes, keyOffset(memory, node), keyLength(memory, node)) === node
+    return this.locate(bucket, this.hashOf(node), bytes, keyOffset(memory, node), keyLength(memory, node)) === node
   }
 
   /** True if the key has expired by `now` (Unix ms). */
@@ -299,7 +342,8 @@ export abstract class KeyStore {
    * `flags` has FLAG_EXPIRES, the caller must set the expiry.
    */
   makeNode(change: Change, flags: number, valueBytes: number): number {
-    return this.#allocNode(flags | FLAG_LIVE, change.key, change.keyOff, change.keyLen, valueBytes)
+    this.bucketBytes.enter(change.bucket)
+    return this.#allocNode(flags | FLAG_PLAIN, change.key, change.keyOff, change.keyLen, valueBytes)
   }
 
   /**
@@ -307,26 +351,42 @@ export abstract class KeyStore {
    * node is in no index yet.
    */
   remakeNode(node: number, flags: number, valueBytes: number): number {
+    return this.allocLike(node, flags | FLAG_PLAIN, valueBytes)
+  }
+
+  /** Like `remakeNode`, but the flags may be those of a compressed node. */
+  allocLike(node: number, flags: number, valueBytes: number, kind?: number): number {
     const {memory} = this
     const kept = nodeFlags(memory, node) & FLAG_EXPIRES
     const key = pageBytes(memory, node)
-    const fresh = this.#allocNode(
-      flags | FLAG_LIVE | kept,
-      key,
-      keyOffset(memory, node),
-      keyLength(memory, node),
-      valueBytes,
-    )
+    const fresh = this.#allocNode(flags | kept, key, keyOffset(memory, node), keyLength(memory, node), valueBytes, kind)
     if (kept !== 0) setExpireAt(memory, fresh, expireAt(memory, node))
     return fresh
   }
 
-  #allocNode(flags: number, key: Buffer, keyFrom: number, keyBytes: number, valueBytes: number): number {
+  #allocNode(flags: number, key: Buffer, from: number, keyBytes: number, valueBytes: number, kind?: number): number {
     const memory = this.memory
-    const node = memory.alloc(blockBytes(flags, keyBytes, valueBytes), KIND_NODES)
+    const usual = (flags & FLAG_PLAIN) === 0 ? KIND_COMPRESSED : KIND_NODES
+    const node = memory.alloc(blockBytes(flags, keyBytes, valueBytes), kind ?? usual)
     writeHead(memory, node, flags, keyBytes, valueBytes, this.usage.initial)
-    writeBytes(memory, node, keyOffset(memory, node), key, keyFrom, keyBytes)
+    writeBytes(memory, node, keyOffset(memory, node), key, from, keyBytes)
     return node
+  }
+
+  /** Tells the compressor of a node that has entered a table. */
+  #noteEntered(node: number): void {
+    const {memory} = this
+    if (isCompressible(nodeFlags(memory, node), valueRoom(memory, node))) memory.isDirty[node >>> PAGE_SHIFT] = 1
+  }
+
+  /** Replaces a node by one with the same key, value and expiry in another form. For clients nothing changes. */
+  exchange(bucket: number, old: number, fresh: number, hash: number): void {
+    const {memory} = this
+    this.dict.replace(this.table(bucket), old, fresh, hash)
+    setUsed(memory, fresh, usedBits(memory, old))
+    if ((nodeFlags(memory, fresh) & FLAG_EXPIRES) !== 0) this.wheel.link(fresh)
+    this.#noteEntered(fresh)
+    this.release(old)
   }
 
   /**
@@ -337,6 +397,9 @@ export abstract class KeyStore {
     const table = this.table(bucket)
     if (old !== 0) this.watcher?.willChange(bucket, old)
     this.watcher?.willAdd(bucket, fresh)
+    this.bucketBytes.enter(bucket)
+    this.#noteEntered(fresh)
+    this.#countQueue(bucket, fresh, 1)
     if (old === 0) {
       this.dict.insert(table, fresh, hash)
       this.#count(bucket, 1)
@@ -344,6 +407,7 @@ export abstract class KeyStore {
     } else {
       this.dict.replace(table, old, fresh, hash)
       this.usage.carry(old, fresh)
+      this.#countQueue(bucket, old, -1)
       if (expireAt(this.memory, old) !== NO_EXPIRY) this.#countExpiry(bucket, old, -1)
       this.release(old)
     }
@@ -356,13 +420,15 @@ export abstract class KeyStore {
   /** Copies the key and value to a new node whose header has room for an expiry, or has none if `at` is NO_EXPIRY. */
   #rebuild(bucket: number, node: number, at: number): number {
     const memory = this.memory
-    const old = nodeFlags(memory, node) & FLAGS_KEPT & ~FLAG_EXPIRES
+    const old = nodeFlags(memory, node) & ~FLAG_EXPIRES
     const flags = at === NO_EXPIRY ? old : old | FLAG_EXPIRES
     const bytes = valueLength(memory, node)
     const source = pageBytes(memory, node)
+    this.bucketBytes.enter(bucket)
     const fresh = this.#allocNode(flags, source, keyOffset(memory, node), keyLength(memory, node), bytes)
     this.#copyValue(node, fresh, flags, bytes)
     this.dict.replace(this.table(bucket), node, fresh)
+    this.#noteEntered(fresh)
     this.#freeNode(node)
     if (at !== NO_EXPIRY) {
       setExpireAt(memory, fresh, at)
@@ -377,6 +443,7 @@ export abstract class KeyStore {
     writeBytes(memory, to, valueOffset(memory, to), pageBytes(memory, from), valueOffset(memory, from), bytes)
     this.usage.carry(from, to)
     if ((flags & FLAG_LARGE) !== 0) this.partsOf(to).moved(to)
+    if ((flags & FLAG_PLAIN) === 0) this.compressed.note(to, 1)
   }
 
   /** Changes the expiry time of a key or part that already has one. */
@@ -388,12 +455,19 @@ export abstract class KeyStore {
 
   /** Frees only the node's own block, not the parts of a large value. */
   #freeNode(node: number): void {
-    if ((nodeFlags(this.memory, node) & FLAG_EXPIRES) !== 0) this.wheel.unlink(node)
+    const flags = nodeFlags(this.memory, node)
+    if ((flags & FLAG_EXPIRES) !== 0) this.wheel.unlink(node)
+    if ((flags & FLAG_PLAIN) === 0) this.compressed.note(node, -1)
     this.memory.free(node)
     this.#freedNodes++
   }
 
   readonly #releaseVisitor = (node: number): void => this.release(node)
+
+  #countQueue(bucket: number, node: number, change: number): void {
+    const type = typeOf(this.memory, node)
+    if (type === TYPE_LIST || type === TYPE_STREAM) this.queueCounts[bucket]! += change
+  }
 
   #countExpiry(bucket: number, node: number, change: number): void {
     this.expiringCount += change

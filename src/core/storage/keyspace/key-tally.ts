@@ -73,16 +73,17 @@ export class KeyTally {
   }
 
   readonly #addKey = (node: number): void => {
-    const {memory, types} = this.#keyspace
+    const {memory, types, compressed} = this.#keyspace
     const names = this.#names
     this.#work++
     if (!names.select(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))) return
     if (isLarge(memory, node)) this.#work += SAMPLES
     const type = types.of(node)
     const bytes = type.memoryBytes(node, SAMPLES)
+    const savedBytes = compressed.savedBytesOf(node)
     const hasTtl = expireAt(memory, node) !== NO_EXPIRY
-    count(this.#sumOfPrefix(names.db, names.prefix), bytes + this.#indexBytes, hasTtl)
-    count(sumIn(this.#types, shownType(type.name)), bytes + this.#indexBytes, hasTtl)
+    count(this.#sumOfPrefix(names.db, names.prefix), bytes + this.#indexBytes, savedBytes, hasTtl)
+    count(sumIn(this.#types, shownType(type.name)), bytes + this.#indexBytes, savedBytes, hasTtl)
     const largest = this.#largest
     if (largest.length === this.#top && bytes <= largest.at(-1)!.bytes) return
     const key = {
@@ -90,7 +91,7 @@ export class KeyTally {
       key: names.name,
       type: shownType(type.name),
       bytes,
-      elements: elementsOf(types, node),
+      elements: compressed.reading(this.#keyspace.bucketOf(node), node, (plain) => elementsOf(types, plain)),
       hasTtl,
     }
     largest.splice(largest.findLastIndex((other) => other.bytes >= bytes) + 1, 0, key)
@@ -110,8 +111,9 @@ function sumIn<Name>(sums: Map<Name, KeySum>, name: Name): KeySum {
   return sum
 }
 
-function count(sum: KeySum, bytes: number, hasTtl: boolean): void {
+function count(sum: KeySum, bytes: number, savedBytes: number, hasTtl: boolean): void {
   sum.keys++
+  sum.savedBytes! += savedBytes
   sum.bytes += bytes
   if (hasTtl) return
   sum.keysWithoutTtl++

@@ -4,6 +4,9 @@ import {KeyStore} from './key-store.ts'
 import {Prefetch} from './prefetch.ts'
 import {ReceiptTable} from '../receipts/receipt-table.ts'
 import {IntentTable} from '../receipts/intent-table.ts'
+import {CompressedValues} from '../compression/compressed-values.ts'
+import {Compressor} from '../compression/compressor.ts'
+import {Prng} from '../../../base/prng.ts'
 import type {PartsOfType} from '../types/type.ts'
 
 /** A value above this size is copied in steps. Copying a smaller one at once takes a few ms at most. */
@@ -11,6 +14,8 @@ const LONG_VALUE_BYTES = 4 * 1024 * 1024
 
 export class Keyspace extends KeyStore {
   readonly types: Types = new Types(this)
+  readonly compressed: CompressedValues = new CompressedValues(this)
+  readonly compressor: Compressor = new Compressor(this, new Prng(this.seed))
   readonly receipts = new ReceiptTable()
   readonly intents = new IntentTable()
   /** Warms the CPU cache for commands with many keys. */
@@ -33,6 +38,11 @@ export class Keyspace extends KeyStore {
     this.clearBucket(bucket)
     this.receipts.drop(bucket)
     this.intents.drop(bucket)
+  }
+
+  /** The memory that the keys would take if none were compressed. Files and copies of them have about this size. */
+  get plainBytes(): number {
+    return this.memory.usedBytes + this.compressed.savedBytes
   }
 
   /** The memory of a key, including its share of search indexes. A large value is estimated from `samples` parts. */

@@ -9,8 +9,8 @@
  * changes no pointer, so extents are emptied by copying pages.
  *
  * A page belongs to one size class and hands out equal blocks; freed blocks are chained through their first word, above
- * its lowest byte. Classes come in two kinds: `nodes` (relocatable, see defrag.ts) and `fixed` (tables and descriptors,
- * which stay). Blocks above half a page get a buffer and a page number of their own ("huge").
+ * its lowest byte. Classes come in three kinds: plain and compressed nodes (relocatable, see defrag.ts), and `fixed`
+ * (tables and descriptors, which stay). Blocks above half a page get a buffer and a page number of their own ("huge").
  *
  * The first byte of a freed block is 0; a live node never has 0 there. That is how defrag tells them apart.
  *
@@ -39,17 +39,19 @@ const LINE_OFFSET_BYTES = 48
 export const SLAB_BYTES_MAX = PAGE_BYTES / 2
 
 export const KIND_NODES = 0
-export const KIND_FIXED = 1
+export const KIND_COMPRESSED = 1
+export const KIND_FIXED = 2
+const KINDS = 3
 
 const CLASS_SIZES = makeClassSizes()
 const CLASS_COUNT = CLASS_SIZES.length
-const CLASS_NONE = 0xff
-const CLASS_HUGE = 0xfe
+const CLASS_NONE = 0xffff
+const CLASS_HUGE = 0xfffe
+/** The block size of each class of each kind. */
+const SIZES = Int32Array.from({length: KINDS * CLASS_COUNT}, (_, index) => CLASS_SIZES[index % CLASS_COUNT]!)
 /** Blocks up to 1 KB find their size class in a table indexed by granules: one load instead of a search. */
 const SMALL_BYTES_MAX = 1024
 const SMALL_CLASS = makeSmallClasses()
-
-assert(CLASS_COUNT * 2 < CLASS_HUGE, 'class numbers fit a byte')
 
 /**
  * The size classes: steps of 8 bytes up to 256, then eight steps per doubling up to 16 KB, then whole fractions of a
@@ -88,6 +90,11 @@ function classOf(bytes: number): number {
   return low
 }
 
+/** The size of the block that `alloc` gives for this many bytes. */
+export function blockSize(bytes: number): number {
+  return bytes > SLAB_BYTES_MAX ? hugeSize(bytes) : CLASS_SIZES[classOf(bytes)]!
+}
+
 /** 36 frames of 1 MB in one buffer that the system maps on its own. */
 interface Extent {
   readonly buffer: ArrayBuffer
@@ -114,6 +121,10 @@ export class Memory {
   /** The limit on page numbers. Pointers can address 32 GB of pages, and each huge block takes a page number too. */
   pagesMax = PAGES_MAX
   usedBytes = 0
+  /** The bytes of all plain nodes that were ever allocated. */
+  allocatedBytes = 0
+  /** By page: 1 if it may have a value that waits to be compressed. */
+  readonly isDirty = new Uint8Array(PAGES_MAX)
   hugeBytes = 0
   pagesInUse = 0
   /**
@@ -125,7 +136,7 @@ export class Memory {
   readonly #extents: Extent[] = []
   readonly #extentOfPage: (Extent | null)[] = []
   readonly #freeNumbers: number[] = []
-  readonly #class = new Uint8Array(PAGES_MAX).fill(CLASS_NONE)
+  readonly #class = new Uint16Array(PAGES_MAX).fill(CLASS_NONE)
   readonly #live = new Int32Array(PAGES_MAX)
   /** The head of each page's list of freed blocks, as a granule, or -1 if the list is empty. */
   readonly #freed = new Int32Array(PAGES_MAX).fill(-1)
@@ -135,7 +146,7 @@ export class Memory {
   ticks = 0
   readonly #emptiedAt = new Uint32Array(PAGES_MAX)
   /** The pages that have room, as one doubly linked list per size class. -1 ends a list. */
-  readonly #partial = new Int32Array(CLASS_COUNT * 2).fill(-1)
+  readonly #partial = new Int32Array(CLASS_COUNT * KINDS).fill(-1)
   readonly #next = new Int32Array(PAGES_MAX).fill(-1)
   readonly #previous = new Int32Array(PAGES_MAX).fill(-1)
 
@@ -151,8 +162,9 @@ export class Memory {
     const index = classOf(bytes) + kind * CLASS_COUNT
     let page = this.#partial[index]!
     if (page < 0) page = this.#addPage(index)
-    const size = CLASS_SIZES[kind === 0 ? index : index - CLASS_COUNT]!
+    const size = SIZES[index]!
     this.usedBytes += size
+    if (kind === KIND_NODES) this.allocatedBytes += size
     this.#live[page]!++
     const granule = this.#freed[page]!
     if (granule >= 0) {
@@ -171,7 +183,7 @@ export class Memory {
     const page = pointer >>> PAGE_SHIFT
     const index = this.#class[page]!
     if (index === CLASS_HUGE) return this.#freeHuge(page)
-    const size = CLASS_SIZES[index < CLASS_COUNT ? index : index - CLASS_COUNT]!
+    const size = SIZES[index]!
     const granule = pointer & GRANULE_MASK
     const words = this.words[page]!
     const wasFull = this.#freed[page]! < 0 && !this.#hasFresh(page, size)
@@ -201,7 +213,7 @@ export class Memory {
     for (let page = 1; page < this.words.length; page++) {
       const index = this.#class[page]!
       const isIdle = this.#live[page] === 0 && this.ticks - this.#emptiedAt[page]! >= idleTicks
-      if (index < CLASS_COUNT * 2 && isIdle) this.#dropPage(page, index, false)
+      if (index < CLASS_COUNT * KINDS && isIdle) this.#dropPage(page, index, false)
     }
   }
 
@@ -210,7 +222,7 @@ export class Memory {
     const page = pointer >>> PAGE_SHIFT
     const index = this.#class[page]!
     if (index === CLASS_HUGE) return this.bytes[page]!.length
-    return CLASS_SIZES[index < CLASS_COUNT ? index : index - CLASS_COUNT]!
+    return SIZES[index]!
   }
 
   /** True if allocating `bytes` would give a block of exactly the size that `pointer` has. */
@@ -218,7 +230,7 @@ export class Memory {
     const index = this.#class[pointer >>> PAGE_SHIFT]!
     if (index === CLASS_HUGE) return bytes > SLAB_BYTES_MAX && hugeSize(bytes) === this.capacity(pointer)
     if (bytes > SLAB_BYTES_MAX) return false
-    return classOf(bytes) === (index < CLASS_COUNT ? index : index - CLASS_COUNT)
+    return CLASS_SIZES[classOf(bytes)] === SIZES[index]
   }
 
   /**
@@ -258,7 +270,7 @@ export class Memory {
     return this.#droppedBytes
   }
 
-  // --- Support for defrag.ts.
+  // --- Support for defrag.ts and the compressor.
 
   /** Number of page numbers ever used; pages are 0..pageLimit-1. */
   get pageLimit(): number {
@@ -266,19 +278,32 @@ export class Memory {
   }
 
   isNodePage(page: number): boolean {
+    return this.kindOf(page) < KIND_FIXED
+  }
+
+  isPlainPage(page: number): boolean {
     return this.#class[page]! < CLASS_COUNT
+  }
+
+  /** One of KIND_*, or a higher number for a huge block or an unused page. */
+  kindOf(page: number): number {
+    return Math.floor(this.#class[page]! / CLASS_COUNT)
+  }
+
+  get hasDirtyPages(): boolean {
+    return this.isDirty.subarray(0, this.pageLimit).includes(1)
   }
 
   /** Share of the page's blocks that are in use, 0..1. */
   occupancy(page: number): number {
-    const size = CLASS_SIZES[this.#class[page]! % CLASS_COUNT]!
+    const size = SIZES[this.#class[page]!]!
     return this.#live[page]! / Math.floor(PAGE_BYTES / size)
   }
 
   /** The number of free blocks in the other pages of this page's class, to which an evacuation could move its nodes. */
   roomBeside(page: number): number {
     const index = this.#class[page]!
-    const perPage = Math.floor(PAGE_BYTES / CLASS_SIZES[index % CLASS_COUNT]!)
+    const perPage = Math.floor(PAGE_BYTES / SIZES[index]!)
     let room = 0
     for (let other = this.#partial[index]!; other >= 0; other = this.#next[other]!) {
       if (other !== page) room += perPage - this.#live[other]!
@@ -293,7 +318,7 @@ export class Memory {
 
   /** The size of the page's blocks, in granules. `freshGranule` is where the page's never-allocated part begins. */
   blockGranules(page: number): number {
-    return CLASS_SIZES[this.#class[page]! % CLASS_COUNT]! >>> 3
+    return SIZES[this.#class[page]!]! >>> 3
   }
 
   freshGranule(page: number): number {
@@ -312,7 +337,7 @@ export class Memory {
     this.#evacuating = -1
     if (page < 0 || this.#class[page] === CLASS_NONE) return
     const index = this.#class[page]!
-    const size = CLASS_SIZES[index % CLASS_COUNT]!
+    const size = SIZES[index]!
     if (this.#freed[page]! >= 0 || this.#hasFresh(page, size)) this.#linkPartial(page, index)
   }
 

@@ -6,6 +6,7 @@
  *   byte 4, 5  length of the key, length of the value; LONG, 0 if both are stored further down
  *   byte 6     only in a part: the table's upper 8 bits
  *   --- only with an expiry:
+ *   byte 7     1 while the node is in the expiry wheel's late list
  *   word 2, 3  neighbours in the expiry wheel
  *   byte 16    expiry, Unix ms, float64
  *   --- only if the key has more than 254 bytes or the value more than 255:
@@ -44,19 +45,22 @@ export const FLAG_RAW = 64
 /** All 3-bit type codes are taken, so these types have the code of a related type plus FLAG_RAW. */
 export const TYPE_BLOOM = TYPE_JSON | (FLAG_RAW >> TYPE_SHIFT)
 export const TYPE_SUGGESTIONS = TYPE_SORTED_SET | (FLAG_RAW >> TYPE_SHIFT)
-/** Always set in a live node, so that its flags are never 0. */
-export const FLAG_LIVE = 128
+/** Set if compression would not shrink the value enough, so that it is not tried again. */
+export const FLAG_TRIED = 32
 /**
- * The flags that are copied when a node is rebuilt. The one bit left out belongs to the expiry wheel (expiry-wheel.ts),
- * which sets it when it links the node.
+ * Set unless the value is compressed (../compression/). A compressed string has FLAG_RAW, so a live node's flags are
+ * never 0.
  */
-export const FLAGS_KEPT = FLAG_EXPIRES | FLAGS_OF_TYPE | FLAG_LARGE | FLAG_RAW | FLAG_LIVE
+export const FLAG_PLAIN = 128
+/** A shorter value is not compressed. */
+const COMPRESSIBLE_BYTES_MIN = 64
 
 export {NO_EXPIRY}
 
 const WORD_FLAGS = 0
 const WORD_LENGTHS = 1
 const BYTE_OWNER_HIGH = 6
+const BYTE_IS_LATE = 7
 export const WORD_WHEEL_PREVIOUS = 2
 export const WORD_WHEEL_NEXT = 3
 const BYTE_EXPIRE_AT = 16
@@ -208,6 +212,32 @@ export function flagsOfType(type: number): number {
 
 export function isLarge(memory: Memory, pointer: number): boolean {
   return (word(memory, pointer, WORD_FLAGS) & FLAG_LARGE) !== 0
+}
+
+export function isCompressed(memory: Memory, pointer: number): boolean {
+  return (word(memory, pointer, WORD_FLAGS) & FLAG_PLAIN) === 0
+}
+
+/** The flags of a compressed node of this type, without FLAG_EXPIRES. */
+export function compressedFlags(type: number): number {
+  return type === TYPE_STRING ? FLAG_RAW : flagsOfType(type)
+}
+
+/** True for a plain string, small hash or JSON document that is not too short to be compressed. */
+export function isCompressible(flags: number, valueBytes: number): boolean {
+  const kind = flags & (FLAG_PLAIN | FLAGS_OF_TYPE | FLAG_RAW | FLAG_LARGE)
+  if (valueBytes < COMPRESSIBLE_BYTES_MIN) return kind === (FLAG_PLAIN | FLAG_LARGE | flagsOfType(TYPE_JSON))
+  const type = kind ^ FLAG_PLAIN
+  return type === 0 || type === FLAG_RAW || type === flagsOfType(TYPE_HASH) || type === flagsOfType(TYPE_JSON)
+}
+
+/** For a node with an expiry. */
+export function isLate(memory: Memory, pointer: number): boolean {
+  return pageBytes(memory, pointer)[((pointer & GRANULE_MASK) << 3) + BYTE_IS_LATE] === 1
+}
+
+export function setLate(memory: Memory, pointer: number, isLate: boolean): void {
+  pageBytes(memory, pointer)[((pointer & GRANULE_MASK) << 3) + BYTE_IS_LATE] = Number(isLate)
 }
 
 /** The 24 bits that record when or how often the key was used (usage.ts). */

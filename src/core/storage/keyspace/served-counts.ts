@@ -25,9 +25,14 @@ export const ALL_BUCKETS_CHECKSUM = checksumOfAll()
 export class ServedCounts {
   keys = 0
   expiring = 0
+  buckets = BUCKET_COUNT
   /** A checksum of the set of served buckets. Initially all buckets are served. */
   checksum = ALL_BUCKETS_CHECKSUM
   readonly #isServed = new Uint8Array(BUCKET_COUNT).fill(1)
+
+  has(bucket: number): boolean {
+    return this.#isServed[bucket] === 1
+  }
 
   /** Adds a bucket's change in keys, and in keys with an expiry, to the totals if the bucket is served. */
   add(bucket: number, keys: number, expiring: number): void {
@@ -40,6 +45,7 @@ export class ServedCounts {
   setServed(bucket: number, isServed: boolean, keys: number, expiring: number): void {
     const sign = Number(isServed) - this.#isServed[bucket]!
     this.#isServed[bucket] = Number(isServed)
+    this.buckets += sign
     this.keys += sign * keys
     this.expiring += sign * expiring
     this.checksum += sign * checksumOf(bucket)

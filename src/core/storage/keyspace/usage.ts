@@ -69,14 +69,29 @@ export class Usage {
   /** The key's counter, 0 to 255. Meaningful only under an LFU policy. */
   frequency(node: number): number {
     const bits = usedBits(this.#memory, node)
-    const idleMinutes = (this.#minute - (bits >>> 8)) & MINUTE_MASK
-    const isIdle = this.decayMinutes > 0 && idleMinutes <= MINUTE_MASK - MINUTES_AHEAD_MAX
-    return Math.max(0, (bits & FREQUENCY_MAX) - (isIdle ? Math.floor(idleMinutes / this.decayMinutes) : 0))
+    const decay = this.decayMinutes > 0 ? Math.floor(this.#idleMinutes(bits) / this.decayMinutes) : 0
+    return Math.max(0, (bits & FREQUENCY_MAX) - decay)
   }
 
-  /** Seconds since the key's last use. Meaningless under an LFU policy. */
+  #idleMinutes(bits: number): number {
+    const minutes = (this.#minute - (bits >>> 8)) & MINUTE_MASK
+    return minutes <= MINUTE_MASK - MINUTES_AHEAD_MAX ? minutes : 0
+  }
+
+  /** Seconds since the key's last use. Under an LFU policy only whole minutes are known. */
   idleSeconds(node: number): number {
+    if (this.isCounting) return 60 * this.#idleMinutes(usedBits(this.#memory, node))
     return idleSeconds(this.#memory, node, this.clock)
+  }
+
+  /** The seconds for which the key has surely not been used. */
+  idleSecondsMin(node: number): number {
+    return this.isCounting ? Math.max(0, this.idleSeconds(node) - 60 + (this.clock % 60)) : this.idleSeconds(node)
+  }
+
+  /** True if the key was used less than this many seconds ago. Under an LFU policy: in this minute, and often. */
+  wasUsedWithin(node: number, seconds: number): boolean {
+    return this.idleSeconds(node) < seconds && (!this.isCounting || this.frequency(node) > FREQUENCY_NEW + 1)
   }
 
   /** Applies RESTORE's IDLETIME or FREQ, each -1 if not given. A value that the policy does not track is ignored. */

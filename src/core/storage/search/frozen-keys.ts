@@ -55,8 +55,10 @@ export class FrozenKeys implements DocumentSource {
   keep(bucket: number, key: string, node: number): void {
     if (this.mask[bucket] === 0 || this.#copies.has(key) || this.clearedBuckets.has(bucket)) return
     if (this.#room <= 0) return void this.clearedBuckets.add(bucket)
-    const copy =
-      node === 0 ? null : copyContent(contentOf(this.#keys.keyspace, node, this.now, this.#meter), COPY_BYTES_MAX)
+    const {keyspace} = this.#keys
+    const copyOf = (plain: number): ReturnType<typeof copyContent> =>
+      copyContent(contentOf(keyspace, plain, this.now, this.#meter), COPY_BYTES_MAX)
+    const copy = node === 0 ? null : keyspace.compressed.reading(bucket, node, copyOf)
     this.#room -= key.length + COPY_OVERHEAD_BYTES + (copy?.bytes ?? 0)
     this.#copies.set(key, copy?.content ?? null)
   }

@@ -59,7 +59,7 @@ export class Upkeep {
       seed,
       segmentRows,
       shardRows,
-      charge: (bytes) => this.keys.keyspace.memory.charge(bytes),
+      charge: (bucket, bytes, isDropped) => this.keys.keyspace.bucketBytes.charge(bucket, bytes, isDropped),
     })
   }
 
@@ -136,7 +136,7 @@ export class Upkeep {
 
   drop(): void {
     this.isDropped = true
-    this.keys.keyspace.memory.charge(-this.index.bytes, true)
+    this.index.drop()
   }
 
   *#clear(): Work {

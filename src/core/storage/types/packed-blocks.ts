@@ -3,7 +3,7 @@
  * id.
  */
 import {
-  FLAG_LIVE,
+  FLAG_PLAIN,
   TYPE_PART,
   blockBytes,
   flagsOfType,
@@ -124,7 +124,7 @@ export class PackedBlocks {
   /** Allocates the node for a block. The node is in no table yet. */
   #alloc(table: number, id: Buffer, from: number, bytes: number, room: number): number {
     const {memory} = this.keyspace
-    const flags = FLAG_LIVE | flagsOfType(TYPE_PART)
+    const flags = FLAG_PLAIN | flagsOfType(TYPE_PART)
     const node = memory.alloc(blockBytes(flags, ID_BYTES, room), KIND_NODES)
     writeHead(memory, node, flags, ID_BYTES, room, table)
     if (room !== bytes) setValueLength(memory, node, bytes)

@@ -17,6 +17,7 @@ import {
   OP_SET_RANGE,
   PARTS_OF_HASH,
   PART_OF_SUGGESTIONS,
+  OP_BLESS,
 } from '../../../record/op.ts'
 import {
   TYPE_LIST,
@@ -120,7 +121,9 @@ export class Types {
    */
   apply(change: Change): number {
     const {op} = change
+    this.#keyspace.bucketBytes.enter(change.bucket)
     if (op === OP_SET) return this.strings.apply(change)
+    if (op >= OP_BLESS) return this.#keyspace.apply(change)
     if (change.node !== 0 && op !== OP_CLEAR) this.#keyspace.watcher?.willChange(change.bucket, change.node)
     if (op === OP_MAP_SET) return this.hashes.apply(change)
     if (op === OP_SET_RANGE) return this.strings.applyRange(change)

@@ -28,6 +28,8 @@ export class FullMemory {
   /** False: a scenario expects that a node passes its limit or evicts. */
   isChecked = true
   readonly #sim: FilledCluster
+  /** True: the filler is text, which the nodes compress to about half. Otherwise it is random bytes. */
+  isText = false
   #policy: MaxMemoryPolicy = 'noeviction'
 
   constructor(sim: FilledCluster) {
@@ -44,6 +46,7 @@ export class FullMemory {
     for (const bucket of buckets) this.write(bucket, bytes, () => open--)
     sim.advance(FILL_MS, () => open === 0)
     if (open > 0) sim.violated(`void: ${open} buckets were not filled`)
+    for (const {engine} of sim.running()) engine.keyspace.compressor.squeezeAll()
     this.limit(fullness, policy)
   }
 
@@ -51,8 +54,13 @@ export class FullMemory {
   write(bucket: number, bytes: number, done: () => void, name = 'filler'): void {
     const sim = this.#sim
     const tag = tagOf(bucket)
+    const random = new Prng(bucket)
+    const value = (): string => {
+      const bytes = Buffer.from(Uint32Array.from({length: VALUE_BYTES / 4}, () => random.next32()).buffer)
+      return this.isText ? bytes.toString('hex') : bytes.toString('latin1')
+    }
     const set = (_: unknown, i: number): string[] => {
-      return ['SET', `{${tag}}${name}:${i}`, 'f'.repeat(VALUE_BYTES), 'EX', TTL_SECONDS]
+      return ['SET', `{${tag}}${name}:${i}`, value(), 'EX', TTL_SECONDS]
     }
     const requests = Array.from({length: Math.ceil(bytes / VALUE_BYTES)}, set)
     new SimClient(sim.schedule, new Prng(bucket), () => sim.running()).send(tag, requests, (outcome) => {

@@ -10,10 +10,11 @@ import {TestEngine, bucketOf, error} from '../../support.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {ROLE_FOREIGN} from '../../../../src/core/cluster/replication/roles.ts'
 import {everyNth, rounds} from '../../../support/scale.ts'
+import {noise} from '../../../support/sample-values.ts'
 import type {MaxMemoryPolicy} from '../../../../src/core/cluster/reclaim/policy.ts'
 
 const OOM = error("OOM command not allowed when used memory > 'maxmemory'.")
-const VALUE = 'v'.repeat(100)
+const VALUE = noise(100)
 /** The largest block that a command of these tests takes, and a table that doubles. */
 const SLACK_BYTES = 64 * 1024
 const WRITES = rounds(6_000, 30_000)
@@ -82,14 +83,14 @@ test.each(everyNth(4, ['allkeys-lru', 'volatile-lru', 'volatile-ttl', 'allkeys-r
   '%s: memory stays below its limit whatever is written',
   (policy) => {
     const subject = makeEngine(policy, 1_000_000)
-    const random = seededRandom(5)
+    const [random, long] = [seededRandom(5), noise(5000)]
     for (let i = 0; i < WRITES; i++) {
       const key = `k${random.below(20_000)}`
       const size = random.pick([1, 10, 100, 1000, 5000])
       if (random.chance(0.2)) {
         subject.run('hset', `m${random.below(100)}`, `f${random.below(100)}`, 'v'.repeat(size % 70))
         subject.run('pexpire', `m${random.below(100)}`, 10_000_000)
-      } else subject.run('set', key, 'v'.repeat(size), 'PX', random.below(10_000_000) + 100_000)
+      } else subject.run('set', key, long.slice(0, size), 'PX', random.below(10_000_000) + 100_000)
       if (i % 1000 === 0) subject.advance(10)
       expect(usedOver(subject)).toBeLessThan(SLACK_BYTES)
     }

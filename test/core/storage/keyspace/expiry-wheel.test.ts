@@ -7,7 +7,7 @@ import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {KIND_NODES, Memory} from '../../../../src/core/storage/keyspace/memory.ts'
 import {ExpiryWheel} from '../../../../src/core/storage/keyspace/expiry-wheel.ts'
-import {FLAG_EXPIRES, FLAG_LIVE, setExpireAt, setFlags} from '../../../../src/core/storage/keyspace/node.ts'
+import {FLAG_EXPIRES, FLAG_PLAIN, setExpireAt, setFlags} from '../../../../src/core/storage/keyspace/node.ts'
 import {rounds} from '../../../support/scale.ts'
 
 const START = 1_800_000_000_000
@@ -20,7 +20,7 @@ class Wheel {
 
   add(at: number): number {
     const node = this.memory.alloc(48, KIND_NODES)
-    setFlags(this.memory, node, FLAG_LIVE | FLAG_EXPIRES)
+    setFlags(this.memory, node, FLAG_PLAIN | FLAG_EXPIRES)
     setExpireAt(this.memory, node, at)
     this.wheel.link(node)
     this.live.set(node, at)

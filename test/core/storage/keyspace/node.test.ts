@@ -4,7 +4,7 @@ import {viewOf} from '../../../../src/base/bytes.ts'
 import {KIND_NODES, Memory} from '../../../../src/core/storage/keyspace/memory.ts'
 import {
   FLAG_EXPIRES,
-  FLAG_LIVE,
+  FLAG_PLAIN,
   IDLE_SECONDS_MAX,
   NO_EXPIRY,
   TYPE_PART,
@@ -48,7 +48,7 @@ function valueOf(memory: Memory, node: number): Buffer {
 
 const LENGTHS = [0, 1, 13, 254, 255, 256, 70_000]
 const PART = flagsOfType(TYPE_PART)
-const KINDS = [FLAG_LIVE, FLAG_LIVE | FLAG_EXPIRES, FLAG_LIVE | PART, FLAG_LIVE | PART | FLAG_EXPIRES]
+const KINDS = [FLAG_PLAIN, FLAG_PLAIN | FLAG_EXPIRES, FLAG_PLAIN | PART, FLAG_PLAIN | PART | FLAG_EXPIRES]
 
 test.each(KINDS)('node: with flags %i it holds keys and values of every length', (flags) => {
   const memory = new Memory()
@@ -77,7 +77,7 @@ test('node: a value grows and shrinks within its room, and the key stays', () =>
   const memory = new Memory()
   const key = Buffer.from('a key')
   for (const valueBytes of LENGTHS) {
-    const node = make(memory, FLAG_LIVE, key, Buffer.alloc(valueBytes, 'v'), CLOCK)
+    const node = make(memory, FLAG_PLAIN, key, Buffer.alloc(valueBytes, 'v'), CLOCK)
     const room = valueRoom(memory, node)
     expect(room).toBeGreaterThanOrEqual(valueBytes)
     for (const length of [0, room]) {
@@ -93,9 +93,9 @@ test('node: a block is used again only for a value that takes just such a one', 
   const key = Buffer.from('a key')
   for (const before of LENGTHS) {
     for (const after of [...LENGTHS, before, before + 1]) {
-      const node = make(memory, FLAG_LIVE, key, Buffer.alloc(before, 'v'), CLOCK)
-      const fresh = make(memory, FLAG_LIVE, key, Buffer.alloc(after, 'v'), CLOCK)
-      const at = reuseNode(memory, node, FLAG_LIVE, after, CLOCK)
+      const node = make(memory, FLAG_PLAIN, key, Buffer.alloc(before, 'v'), CLOCK)
+      const fresh = make(memory, FLAG_PLAIN, key, Buffer.alloc(after, 'v'), CLOCK)
+      const at = reuseNode(memory, node, FLAG_PLAIN, after, CLOCK)
       const isSame =
         memory.capacity(node) === memory.capacity(fresh) && keyOffset(memory, node) % 8 === keyOffset(memory, fresh) % 8
       expect(at >= 0, `${before} -> ${after}`).toBe(isSame)
@@ -107,11 +107,11 @@ test('node: a block is used again only for a value that takes just such a one', 
 
 test('node: idle time is told to the second for half a year, and a clock that was set back makes no key old', () => {
   const memory = new Memory()
-  const node = make(memory, FLAG_LIVE, Buffer.from('k'), Buffer.from('v'), CLOCK)
+  const node = make(memory, FLAG_PLAIN, Buffer.from('k'), Buffer.from('v'), CLOCK)
   for (const idle of [0, 1, 3600, 86_400 * 180, IDLE_SECONDS_MAX])
     expect(idleSeconds(memory, node, CLOCK + idle)).toBe(idle)
   expect(idleSeconds(memory, node, CLOCK - 3600)).toBe(0)
   setUsed(memory, node, CLOCK + 10)
   expect(idleSeconds(memory, node, CLOCK + 30)).toBe(20)
-  expect(nodeFlags(memory, node)).toBe(FLAG_LIVE)
+  expect(nodeFlags(memory, node)).toBe(FLAG_PLAIN)
 })

@@ -8,7 +8,7 @@ import {BUCKET_COUNT} from '../../../../constants.ts'
 import {ERR_SWAPPED} from '../../../../protocol/spread-rules.ts'
 import {cursorPosition, spreadCursor} from '../../../execution/database/spread-cursor.ts'
 import {keyLength, keyOffset, pageBytes} from '../../../storage/keyspace/node.ts'
-import {givenCursor, isMatch, scanOptions} from '../../generic/scan-options.ts'
+import {givenCursor, isMatch, scanOptions, isOfType} from '../../generic/scan-options.ts'
 import type {Context} from '../../../execution/context.ts'
 
 /** Slots of tables that one call looks at, for each key that was asked for. */
@@ -30,7 +30,7 @@ export function dbscan(c: Context): void {
     seen++
     if (ownerOf(databases.spread, name) !== SPREAD_TAG || tags.isReceipt(node)) return
     if (keyspace.isExpired(node, c.expiredAt) || !isMatch(options.pattern, name, 0, name.length)) return
-    if (options.type === null || options.type === c.types.of(node).name) found.push(name)
+    if (isOfType(c, node, options)) found.push(name)
   }
   let {bucket} = c
   let position = cursorPosition(cursor, epochOf(c, bucket))

@@ -24,7 +24,7 @@ import type {Context} from '../../../execution/context.ts'
 
 const OPS: ReadonlySet<number> = new Set([
   ...[op.OP_SET, op.OP_SET_RANGE, op.OP_DELETE, op.OP_EXPIRE_AT, op.OP_PERSIST],
-  ...[op.OP_MAP_SET, op.OP_PART_SET, op.OP_PARTS],
+  ...[op.OP_MAP_SET, op.OP_PART_SET, op.OP_PARTS, op.OP_BLESS],
 ])
 
 /** Decides whether the key of a change stays as it is, even if it is missing. */
@@ -109,6 +109,8 @@ export function loadRecords(
 function apply(effects: Effects, change: Change): void {
   const needsKey = change.op === op.OP_DELETE || change.op === op.OP_EXPIRE_AT || change.op === op.OP_PERSIST
   if (needsKey && change.node === 0) return
+  // A snapshot may have this record before that of a long string.
+  if (change.op === op.OP_BLESS && change.node === 0) return void effects.applyToName(change)
   if (change.op !== op.OP_PARTS) return void (change.node = effects.apply(change))
   if (change.node === 0 && change.type === op.PARTS_OF_HASH && effects.applyNewHash(change) !== 0) return
   for (const parts = new PartsReader().open(change); parts.next(change);) apply(effects, change)

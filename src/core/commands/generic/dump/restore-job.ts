@@ -29,6 +29,8 @@ export interface RestoreOptions {
   readonly frequency?: number
   /** The name of the keyspace event. Default: `restore`. */
   readonly event?: string
+  /** Default: as the key that is replaced. */
+  readonly isBlessed?: boolean
 }
 
 /** Restores the key that is argument 1 from the payload that is argument 3. */
@@ -47,6 +49,7 @@ class Restoration {
   #type: KeyType | null = null
   #parts = 0
   #hasLive = false
+  #wasBlessed = false
   #bytes = 0
 
   constructor(c: Context, options: RestoreOptions) {
@@ -63,6 +66,7 @@ class Restoration {
   *run(out: ReplyWriter): Steps {
     const error = (yield* this.#payload.verify()) ?? (yield* this.#check())
     if (error !== null) return out.error(error)
+    this.#wasBlessed = this.#engine.keyspace.blessed.hasKeyOf(this.#key.change)
     const isWanted = this.#hasLive && this.#options.until > this.#expiredAt
     if (isWanted && this.#parts > PARTS_AT_ONCE_MAX) yield* this.#buildLarge()
     else this.#buildSmall(isWanted)
@@ -136,7 +140,8 @@ class Restoration {
   }
 
   #announce(node: number): void {
-    const {idle, frequency = -1, event = 'restore'} = this.#options
+    const {idle, frequency = -1, event = 'restore', isBlessed = this.#wasBlessed} = this.#options
+    this.#engine.effects.setBlessed(this.#key.change.bucket, node, isBlessed)
     this.#engine.keyspace.usage.restore(node, idle, frequency)
     this.#key.notify(EVENT_GENERIC, event)
   }

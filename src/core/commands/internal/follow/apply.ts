@@ -44,7 +44,8 @@ export function kvapply(c: Context): void {
   if (!isFollowed && node !== 0) effects.deleteOfNode(bucket, node)
   if (!isFollowed || (mark !== from && from !== MARK_ANY)) return out.bulkString(mark)
   const addsData = c.argc > 5 && from !== to && from !== MARK_ANY
-  if (addsData && engine.eviction.isOver && !engine.eviction.makeRoom()) return c.fail(ERR_OUT_OF_MEMORY)
+  if (addsData && engine.eviction.isOverWhenCompressed() && !engine.eviction.makeRoom())
+    return c.fail(ERR_OUT_OF_MEMORY)
   const start = out.pos
   const batch: Batch = new Batch(c, from === to, (last, error) =>
     finish(last, batch, {bucket, name, from: mark, to}, error),

@@ -71,10 +71,11 @@ function load(c: Context, {isCache}: Restore): void {
   const records = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
   const problem = recordsProblem(c, records, Infinity)
   if (problem !== null) return c.fail(`ERR bad records: ${problem}`)
+  const isOver = eviction.isOverWhenCompressed()
   const mayExceed =
     isCache && eviction.excessBytes <= CACHE_EXCESS * eviction.maxBytes && !c.keyspace.memory.isNearlyFull
   // Above the limit the node would evict keys of other buckets.
-  if (eviction.isOver && !mayExceed) return c.fail(c.keyspace.hasGarbage ? ERR_FREEING : ERR_OUT_OF_MEMORY)
+  if (isOver && !mayExceed) return c.fail(c.keyspace.hasGarbage ? ERR_FREEING : ERR_OUT_OF_MEMORY)
   loadRecords(c, records, false)
   c.out.ok()
 }

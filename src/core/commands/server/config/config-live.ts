@@ -10,6 +10,7 @@ import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
 import {bytes, flagged, integer, notOneOf, oneOf, parseBytes, setBytes, yesOrNo, type Setting} from './setting-value.ts'
 import {DIALECT_MAX} from '../../../../search/match/query-request.ts'
 import {SCORER_NAMES} from '../../../../search/match/scorers.ts'
+import {DATABASE_LIMITS, formatDatabaseLimits, parseDatabaseLimits} from '../../../../settings/database-limits.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
 
 const LIMIT_BYTES_MIN = 1024 * 1024
@@ -47,6 +48,16 @@ const DEFAULT_SCORER: Setting = {
     const scorer = SCORER_NAMES.find((name) => name === value.toUpperCase())
     if (scorer === undefined) return notOneOf(SCORER_NAMES)
     c.engine.search.defaults.scorer = scorer
+    return null
+  },
+}
+
+const LIMITS_OF_DATABASES: Setting = {
+  get: (c) => formatDatabaseLimits(c.engine.eviction.rules.limits),
+  set: (value, c) => {
+    const limits = parseDatabaseLimits(value)
+    if (limits === null) return 'argument must be words such as 0:1000000:allkeys-lru. Use kv database set'
+    c.engine.eviction.rules.limits = limits
     return null
   },
 }
@@ -133,6 +144,8 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'tracking-table-max-keys': integer((c) => c.engine.tracking, 'keysMax'),
   ...flagged('maxMemoryBytes', (engine) => engine.eviction, 'maxBytes'),
   ...flagged('maxMemoryPolicy', (engine) => engine.eviction, 'policy'),
+  [DATABASE_LIMITS]: LIMITS_OF_DATABASES,
+  'compress-values': yesOrNo((c) => c.keyspace.compressor, 'isOn'),
   'availability-zone': ZONE,
   appendonly: APPEND_ONLY,
   appendfsync: APPEND_FSYNC,

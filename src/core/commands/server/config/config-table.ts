@@ -89,7 +89,7 @@ export function applySettings(c: Context, assignments: readonly Assignment[]): s
   if (assignments.some(([name]) => name === 'requirepass'))
     engine.cluster?.membership.password.note(engine.users.nodePassword !== '')
   // Evict only after all values are accepted: keys evicted for a limit that is then rolled back would be lost.
-  if (engine.eviction.isOver) engine.host.requestWork()
+  if (engine.eviction.hasWork) engine.host.requestWork()
   return null
 }
 

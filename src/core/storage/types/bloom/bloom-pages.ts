@@ -6,7 +6,7 @@
  */
 import {KIND_NODES} from '../../keyspace/memory.ts'
 import {
-  FLAG_LIVE,
+  FLAG_PLAIN,
   TYPE_PART,
   blockBytes,
   flagsOfType,
@@ -30,7 +30,7 @@ const NODE = 3
 const FROM = 4
 const LENGTH = 5
 const SLOT_SHIFT = 3
-const PART_FLAGS = FLAG_LIVE | flagsOfType(TYPE_PART)
+const PART_FLAGS = FLAG_PLAIN | flagsOfType(TYPE_PART)
 
 export class BloomPages {
   /** The value of the node that `find` or `resize` returned last is at `[from, from + length)` in its memory page. */

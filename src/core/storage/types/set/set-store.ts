@@ -11,7 +11,7 @@ import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET} from '../../../../record/op.ts
 import {
   FLAG_EXPIRES,
   FLAG_LARGE,
-  FLAG_LIVE,
+  FLAG_PLAIN,
   NO_EXPIRY,
   TABLE_POINTER_BYTES,
   TYPE_PART,
@@ -228,7 +228,7 @@ export class SetStore {
   #insert(set: number, {part, partOff, partLen}: Change, hash: number): void {
     const memory = this.#memory
     const table = tableOf(memory, set)
-    const flags = FLAG_LIVE | flagsOfType(TYPE_PART)
+    const flags = FLAG_PLAIN | flagsOfType(TYPE_PART)
     const node = memory.alloc(blockBytes(flags, partLen, 0), KIND_NODES)
     writeHead(memory, node, flags, partLen, 0, table)
     writeBytes(memory, node, keyOffset(memory, node), part, partOff, partLen)

@@ -9,7 +9,7 @@ import {KIND_FIXED, KIND_NODES} from '../../keyspace/memory.ts'
 import {
   FLAG_EXPIRES,
   FLAG_LARGE,
-  FLAG_LIVE,
+  FLAG_PLAIN,
   TABLE_POINTER_BYTES,
   TYPE_PART,
   blockBytes,
@@ -140,7 +140,7 @@ export class LargeSortedSets {
       pageView(memory, found).setFloat64(valueOffset(memory, found), score, true)
       return this.#enter(set, found, score)
     }
-    const flags = FLAG_LIVE | flagsOfType(TYPE_PART)
+    const flags = FLAG_PLAIN | flagsOfType(TYPE_PART)
     const node = memory.alloc(blockBytes(flags, len, SCORE_BYTES), KIND_NODES)
     writeHead(memory, node, flags, len, SCORE_BYTES, table)
     writeBytes(memory, node, keyOffset(memory, node), bytes, off, len)

@@ -6,7 +6,7 @@ import {hashBytes} from '../../keyspace/hash.ts'
 import {SLAB_BYTES_MAX} from '../../keyspace/memory.ts'
 import {
   FLAG_EXPIRES,
-  FLAG_LIVE,
+  FLAG_PLAIN,
   FLAG_RAW,
   NO_EXPIRY,
   TYPE_STRING,
@@ -62,7 +62,7 @@ export class StringStore implements KeyType {
     const keyspace = this.#keyspace
     const memory = this.#memory
     const {node, at, valueLen} = change
-    const flags = at === NO_EXPIRY ? FLAG_LIVE : FLAG_LIVE | FLAG_EXPIRES
+    const flags = at === NO_EXPIRY ? FLAG_PLAIN : FLAG_PLAIN | FLAG_EXPIRES
     if (node !== 0 && (nodeFlags(memory, node) & ~FLAG_RAW) === flags) {
       const to = reuseNode(memory, node, flags, valueLen, keyspace.usage.afterWrite(node))
       if (to >= 0) {

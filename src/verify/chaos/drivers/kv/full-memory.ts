@@ -5,6 +5,7 @@
  * % in a cluster at rest, the limit grows with them. A run whose own keys are large is left without a limit, because
  * its clients could reach the limit by themselves.
  */
+import {randomBytes} from 'node:crypto'
 import {nodeFigures} from '../../../../cli/node/info-fields.ts'
 import {formatBytes} from '../../../../tools/text/units.ts'
 import {Connection} from '../../../../client/connection/connection.ts'
@@ -14,6 +15,7 @@ import {MEMORY_COPY_SHARE} from '../../../../constants.ts'
 import {KvError} from '../../../../errors.ts'
 import {pause} from '../../deadline.ts'
 import {ailmentsOf} from './health.ts'
+import {pollUntil} from '../../../../tools/cluster/wait.ts'
 import type {Check} from '../../run-record.ts'
 import type {Settings} from '../../settings.ts'
 import type {KvCluster} from './kv-cluster.ts'
@@ -21,7 +23,12 @@ import type {KvPlace} from './kv-place.ts'
 
 const WHAT = 'copying buckets pushes no node over its memory limit, and evicts no key'
 const FILLER_BYTES_PER_NODE = 16 * 2 ** 20
-const VALUE = 'f'.repeat(8_000)
+/** A filler's value is this many random bytes as hex digits, so the nodes compress it to about that size. */
+const VALUE_BYTES = 8_000
+/** A node that has this share of its limit compresses its values without waiting until they are cold. */
+const PRESSED_SHARE = 0.92
+const COMPRESSED_SHARE = 0.6
+const COMPRESS_MS = 10_000
 /** Far beyond the end of any run. The expiry lets `volatile-lru` evict the filler. */
 const TTL_SECONDS = '100000000'
 /** The most that keys times value size may be. */
@@ -59,9 +66,10 @@ export class FullMemory {
   async fill(): Promise<void> {
     const {nodes, replicas, keys, valueBytes, isLong, prefix} = this.#settings
     if (isLong || keys * valueBytes > OWN_BYTES_MAX) return
-    const length = (FILLER_BYTES_PER_NODE * nodes) / Math.min(nodes, replicas + 1) / VALUE.length
+    const length = (FILLER_BYTES_PER_NODE * nodes) / Math.min(nodes, replicas + 1) / VALUE_BYTES
     this.#keys = Array.from({length}, (_, i) => `${prefix}filler:${i}`)
-    await this.#sendToAll((key) => ['SET', key, VALUE, 'EX', TTL_SECONDS])
+    await this.#sendToAll((key) => ['SET', key, randomBytes(VALUE_BYTES).toString('hex'), 'EX', TTL_SECONDS])
+    await this.#compress()
     await this.#limit(Math.ceil(fullest(await this.#look()) / this.#fullness))
     this.#watching = this.#watch()
   }
@@ -81,6 +89,17 @@ export class FullMemory {
     if (wrong.length > 0) return {what: WHAT, result: 'wrong', detail: wrong.join('; ')}
     const detail = `the nodes began ${percent(this.#fullness)} full, and the fullest reached ${percent(this.#highest)}`
     return {what: WHAT, result: 'ok', detail}
+  }
+
+  /** Makes the nodes compress the filler. They would otherwise do so later, and then no longer be nearly full. */
+  async #compress(): Promise<void> {
+    const compress = async (place: KvPlace): Promise<void> => {
+      const usedBytes = async (): Promise<number> => (await useOf(place))[0]!.usedBytes
+      const before = await usedBytes()
+      await setLimit(place, Math.ceil(before / PRESSED_SHARE))
+      await pollUntil(usedBytes, (bytes) => bytes < COMPRESSED_SHARE * before, {timeoutMs: COMPRESS_MS})
+    }
+    await Promise.all(this.#cluster.dataPlaces.filter(({state}) => state === 'up').map(compress))
   }
 
   async #watch(): Promise<void> {
@@ -117,12 +136,7 @@ export class FullMemory {
   async #limit(bytes: number): Promise<void> {
     const places = this.#cluster.dataPlaces
     for (const place of places) place.maxMemoryBytes = bytes
-    const set = async ({address, access}: KvPlace): Promise<void> => {
-      const connection = await Connection.connect(address, access)
-      const request = ['CONFIG', 'SET', 'maxmemory', String(bytes), 'maxmemory-policy', 'volatile-lru']
-      await connection.call(request).finally(() => connection.close())
-    }
-    await Promise.all(places.filter(({state}) => state === 'up').map(set))
+    await Promise.all(places.filter(({state}) => state === 'up').map((place) => setLimit(place, bytes)))
   }
 
   async #sendToAll(requestOf: (key: string) => string[]): Promise<Reply[]> {
@@ -142,6 +156,12 @@ export class FullMemory {
       await client.close()
     }
   }
+}
+
+async function setLimit({address, access}: KvPlace, bytes: number): Promise<void> {
+  const connection = await Connection.connect(address, access)
+  const request = ['CONFIG', 'SET', 'maxmemory', String(bytes), 'maxmemory-policy', 'volatile-lru']
+  await connection.call(request).finally(() => connection.close())
 }
 
 async function useOf(place: KvPlace): Promise<Use[]> {
