@@ -11,7 +11,7 @@ import {Progress} from '../src/cli/output/progress.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 import {BENCH_BATCH_BYTES_MAX, VALUE_BYTES_MAX} from '../src/constants.ts'
 import {EXIT, KvError} from '../src/errors.ts'
-import {sha1} from '../src/base/sha1.ts'
+import {sha1} from '../src/base/native/sha1.ts'
 import {readScript} from '../src/cli/exec/script-file.ts'
 
 export default class Bench extends BaseCommand {

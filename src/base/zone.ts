@@ -2,7 +2,7 @@
  * A zone is a machine, a rack, an availability zone, or anything else that fails as a whole. The planner spreads each
  * bucket's copies over zones, and the leader spreads the voters.
  */
-import {sha1} from './sha1.ts'
+import {sha1} from './native/sha1.ts'
 
 const ZONE_CHARS_MAX = 64
 const HASH_CHARS = 8

@@ -92,6 +92,7 @@ import {Search} from './execution/search/search.ts'
 import {Commits} from './execution/commit/commits.ts'
 import {Saves} from './execution/backup/saves.ts'
 import {DatabaseRules} from './cluster/reclaim/database-rules.ts'
+import {isAtLevel10} from './commands/shared/level.ts'
 
 const FIRST_STEP_BUDGET = 1000
 /** The byte '-', with which every error reply begins. */
@@ -200,6 +201,7 @@ export class Engine {
     this.sentinel = new SentinelWatch(this, host)
     this.blocking = new Blocking(host, this.effects.watches, new FencedRequests(this))
     this.tracking = new Tracking(this, this.effects.watches)
+    this.keyspace.compressor.mustFitPlain = () => !isAtLevel10(this)
     this.eviction = new Eviction(this, new DatabaseRules(this.keyspace, this.databases), this.random.fork())
     this.expiry = new Expiry(this.effects, this.roles, this.pause)
     this.defrag = new Defrag(this.keyspace)

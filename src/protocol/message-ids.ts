@@ -10,7 +10,7 @@
  * A message that a proxy's client publishes also names its *publisher*, so that subscribers' proxies can keep its
  * order.
  */
-import {shortHash} from '../base/sha1.ts'
+import {shortHash} from '../base/native/sha1.ts'
 
 export const MESSAGE_ID_BYTES = 16
 /** `RecentIds` remembers between one and two times this many ids. */

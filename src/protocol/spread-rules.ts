@@ -2,7 +2,7 @@
  * The rules of a spread database (base/spread.ts) for requests that cover several buckets. Nodes enforce them, and `kv
  * database check` and `kv migrate` predict their effect.
  */
-import {shortHash} from '../base/sha1.ts'
+import {shortHash} from '../base/native/sha1.ts'
 
 /** These commands are the same command for each bucket's keys. With `spread-transactions split` they are not atomic. */
 export const SPLIT_COMMANDS: ReadonlySet<string> = new Set([

@@ -6,7 +6,7 @@
  * DELETEs follows a mark. An undo begins its own groups with marks too, by which it counts its keys.
  */
 import {receiptKey} from '../base/receipt-key.ts'
-import {sha1} from '../base/sha1.ts'
+import {sha1} from '../base/native/sha1.ts'
 import {Change} from './change.ts'
 import {RECORD_HEAD_BYTES} from './layout.ts'
 import {OP_DELETE} from './op.ts'

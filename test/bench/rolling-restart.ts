@@ -3,6 +3,7 @@
  * what it costs clients. Half of the data is in database 0 and half in cluster keys. A version without `--on-stop` gets
  * a plain stop.
  */
+import {randomBytes} from 'node:crypto'
 import {mkdtempSync, rmSync} from 'node:fs'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
@@ -20,7 +21,7 @@ import {STARTED} from '../support/cluster.ts'
 import type {PartOptions} from './options.ts'
 
 const NODES = [0, 1, 2]
-const VALUE = 'v'.repeat(1_000)
+const VALUE = randomBytes(1_000)
 const FULL_SHARE = 0.8
 const WRITES_A_SECOND = 2_000
 const COUNTERS = 2_000

@@ -4,7 +4,7 @@
  * @module-tag release
  */
 import {expect, onTestFinished, test} from 'vitest'
-import {sha1} from '../../src/base/sha1.ts'
+import {sha1} from '../../src/base/native/sha1.ts'
 import {LOG_SEGMENT_BYTES} from '../../src/constants.ts'
 import {openLogReader} from '../../src/datalog/reader/log-reader.ts'
 import {outlineLog} from '../../src/datalog/rebuild/outline.ts'

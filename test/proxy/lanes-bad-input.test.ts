@@ -10,7 +10,7 @@ import {rssBytes} from '../support/process-memory.ts'
 import {withConnection} from '../support/raw-connection.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 import {CountingLoad, ProxyProcess, pipeline, startNodes} from './proxy-process.ts'
-import {sha1} from '../../src/base/sha1.ts'
+import {sha1} from '../../src/base/native/sha1.ts'
 import type {ProcessCluster} from '../e2e/support/processes.ts'
 
 const MB = 1024 * 1024

@@ -1,6 +1,6 @@
 /** The users of a cluster, for `kv user`. No password leaves this process: nodes are given hashes. */
 import {randomBytes} from 'node:crypto'
-import {passwordHash} from '../../base/password-hash.ts'
+import {passwordHash} from '../../base/native/password-hash.ts'
 import {quoteBytes} from '../../resp/quote.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isList, replyText} from '../../client/protocol/reply.ts'

@@ -1,5 +1,5 @@
 /** Redis' directives about passwords and users. */
-import {passwordHash} from '../../base/password-hash.ts'
+import {passwordHash} from '../../base/native/password-hash.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {configError, onlyArgument, type Directive} from './config-file.ts'
 import type {FileValues} from './file-values.ts'

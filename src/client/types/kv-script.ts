@@ -1,5 +1,5 @@
 /** A Lua script. It is called by its SHA-1, and its source is sent if a node does not know it. */
-import {sha1} from '../../base/sha1.ts'
+import {sha1} from '../../base/native/sha1.ts'
 import {typedCommand} from '../commands/command.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import {asKeys, type Key} from '../routing/key-bucket.ts'

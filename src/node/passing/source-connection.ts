@@ -8,7 +8,7 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
-import {sha1} from '../../base/sha1.ts'
+import {sha1} from '../../base/native/sha1.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {loginOf} from '../../client/connection/handshake.ts'
 import {openSocket} from '../../client/connection/socket.ts'

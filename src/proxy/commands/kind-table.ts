@@ -5,7 +5,7 @@ export const KIND_TABLE = [
   {names: 'discard', kind: 'discard'},
   {names: 'exec', kind: 'exec'},
   {names: 'acl|cat acl|dryrun acl|genpass acl|getuser acl|help acl|list acl|users acl|whoami asking', kind: 'harmless'},
-  {names: 'client|getname client|getredir client|help client|id client|info client|list', kind: 'harmless'},
+  {names: 'bless|help client|getname client|getredir client|help client|id client|info client|list', kind: 'harmless'},
   {names: 'client|reply client|trackinginfo cluster|help cluster|info cluster|myid cluster|nodes', kind: 'harmless'},
   {names: 'cluster|shards cluster|slots command commandlog|get commandlog|help commandlog|len', kind: 'harmless'},
   {names: 'command|count command|docs command|getkeys command|getkeysandflags command|help', kind: 'harmless'},

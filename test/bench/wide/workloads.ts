@@ -1,5 +1,5 @@
 /** Ordinary work of applications. template.ts explains the holes in the words. */
-import {sha1} from '../../../src/base/sha1.ts'
+import {sha1} from '../../../src/base/native/sha1.ts'
 import {Prng} from '../../../src/base/prng.ts'
 import {waitFor} from '../../support/wait.ts'
 import {calling, connecting, consuming, handingOver, publishing, scanning, sending, watching} from './loads.ts'

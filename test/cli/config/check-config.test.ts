@@ -6,7 +6,7 @@
 import {readdirSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
 import NodeStart from '../../../commands/node/start.ts'
-import {passwordHash} from '../../../src/base/password-hash.ts'
+import {passwordHash} from '../../../src/base/native/password-hash.ts'
 import {withoutNodeVariables} from '../../../src/cli/config/variables.ts'
 import {memoryLimit} from '../../../src/cli/node/start-values.ts'
 import {Authority} from '../../support/certificates.ts'

@@ -6,7 +6,7 @@
 import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
-import {sha1} from '../../../src/base/sha1.ts'
+import {sha1} from '../../../src/base/native/sha1.ts'
 import {compactLog} from '../../../src/datalog/rebuild/compact.ts'
 import {openLogReader} from '../../../src/datalog/reader/log-reader.ts'
 import {openLogWriter} from '../../../src/datalog/writer/log-writer.ts'

@@ -8,7 +8,7 @@ import {cpSync, existsSync, readFileSync, writeFileSync, globSync, rmSync} from 
 import {join} from 'node:path'
 import {beforeAll, describe, expect, test} from 'vitest'
 import {connect} from '../../../src/client/index.ts'
-import {passwordHash} from '../../../src/base/password-hash.ts'
+import {passwordHash} from '../../../src/base/native/password-hash.ts'
 import {verifySources} from '../../../src/datalog/rebuild/verify-sources.ts'
 import {backUp} from '../../tools/backup/support.ts'
 import {kv} from '../../cli/kv-command.ts'

@@ -6,7 +6,7 @@
 import {mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
-import {passwordHash} from '../../../src/base/password-hash.ts'
+import {passwordHash} from '../../../src/base/native/password-hash.ts'
 import {readSeenUsers} from '../../../src/node/security/users-file-edits.ts'
 import {joinCluster} from '../../../src/cli/cluster/join.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'

@@ -12,6 +12,7 @@ import {runAll} from '../../redis-files/content.ts'
 import {importInto, newPath, nodeWithDatabases} from '../../redis-files/support.ts'
 import {send} from '../../released/content.ts'
 import {callOnce} from '../../support/raw-connection.ts'
+import {noise} from '../../support/sample-values.ts'
 import type {ReplayReport} from '../../../src/tools/replay/result.ts'
 
 const lines = (all: string): string[][] => all.split(';').map((line) => line.trim().split(' '))
@@ -44,10 +45,10 @@ test('keys of databases are refused where they would get other names or another 
 })
 
 test('keys that the target evicts meanwhile are counted', async () => {
-  const value = 'v'.repeat(10_000)
+  const value = Buffer.from(noise(10_000), 'latin1')
   const source = await nodeWithDatabases()
   const full = await nodeWithDatabases({maxMemoryPolicy: 'volatile-lru'})
-  const sets = (count: number, prefix: string, ...more: string[]): string[][] =>
+  const sets = (count: number, prefix: string, ...more: string[]): (string | Buffer)[][] =>
     Array.from({length: count}, (_, i) => ['SET', prefix + i, value, ...more])
   await runAll(source.address.port, sets(30, 'new'))
   await runAll(full.plain, sets(85, 'session', 'EX', '9999'))

@@ -24,6 +24,7 @@ import {waitFor} from '../../support/wait.ts'
 import {backUp} from '../backup/support.ts'
 import {failureOf, interrupted, restoreInto, storedKeys} from './support.ts'
 import {callOnce} from '../../support/raw-connection.ts'
+import {noise} from '../../support/sample-values.ts'
 import type {RunningNode} from '../../../src/node/options.ts'
 
 const MB = 1024 * 1024
@@ -45,7 +46,7 @@ beforeAll(async () => {
   ])
   await runAll(
     source.address.port,
-    Array.from({length: 300}, (_, i) => ['SET', `plain:${i}`, 'v'.repeat(10_000)]),
+    Array.from({length: 300}, (_, i) => ['SET', `plain:${i}`, Buffer.from(noise(10_000, i), 'latin1')]),
   )
   await waitFor('the mode is agreed', async () => (await callOnce(port, ...SETTINGS[0]!)).includes('always'))
   backup = (await backUp(source.address.port)).path

@@ -5,7 +5,7 @@
  * them.
  */
 import {NO_TAG_USERS, withTagUsers, type TagUsers} from '../../../base/keys/key-owner.ts'
-import {sha1} from '../../../base/sha1.ts'
+import {sha1} from '../../../base/native/sha1.ts'
 import {
   CATALOG_EVAL_SCRIPTS_MAX,
   CATALOG_SCRIPTS_MAX,

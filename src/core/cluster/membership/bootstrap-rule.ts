@@ -17,7 +17,7 @@
  * to create the cluster, but that node has not seen the new process yet. A process that has decided never says again
  * that it waits.
  */
-import {sha1} from '../../../base/sha1.ts'
+import {sha1} from '../../../base/native/sha1.ts'
 
 /** The answer that a node gives to the others while it waits for a cluster. */
 export interface Waiter {

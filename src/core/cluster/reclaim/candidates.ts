@@ -10,7 +10,7 @@ import {isFresh} from './receipt-age.ts'
 import {NO_EXPIRY, TYPE_PART, expireAt, typeOf} from '../../storage/keyspace/node.ts'
 import {BY_EXPIRY, rankOf, type Policy} from './policy.ts'
 import {NO_TAG} from '../../../base/database-tag.ts'
-import {tagsIn} from '../../storage/keyspace/tag-counts.ts'
+import {tagsIn} from '../../storage/keyspace/counts/tag-counts.ts'
 import type {Rules} from './database-rules.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
@@ -107,7 +107,7 @@ export class Candidates {
     if (this.count === 0) return nodes
     for (let tries = size * TRIES_PER_KEY; tries > 0 && nodes.length < size; tries--) {
       const bucket = this.#drawBucket()
-      const node = keyspace.randomNode(keyspace.table(bucket), this.#chance(), this.#chance())
+      const node = keyspace.dict.random(keyspace.table(bucket), this.#chance(), this.#chance())
       if (node !== 0 && this.#mayEvict(bucket, node)) nodes.push(node)
     }
     if (!this.#rules.isSelective && keyspace.blessed.isEmpty && this.#roles.fencedKeys === null) return nodes

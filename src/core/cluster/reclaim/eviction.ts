@@ -175,7 +175,8 @@ export class Eviction {
 
   /** An undo log points at nodes, so they must not move while a script runs. */
   #squeeze(): boolean {
-    return !this.#effects.isTentative && this.#effects.keyspace.compressor.squeeze()
+    const {isTentative, keyspace} = this.#effects
+    return !isTentative && !keyspace.compressor.mustFitPlain() && keyspace.compressor.squeeze()
   }
 
   /** Compresses values as far as data that has arrived needs it. Returns `isOver`. */

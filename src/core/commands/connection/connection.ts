@@ -1,6 +1,6 @@
 /** Commands about the connection: HELLO, AUTH, PING, QUIT, GOODBYE, RESET, SELECT ... CLIENT is in client.ts. */
 import {REDIS_COMPAT_VERSION, KV_VERSION} from '../../../constants.ts'
-import {passwordHash} from '../../../base/password-hash.ts'
+import {passwordHash} from '../../../base/native/password-hash.ts'
 import {DEFAULT_USER, NODE_USER} from '../../../base/user-names.ts'
 import {noteDenial} from '../../execution/admission/guard.ts'
 import {authenticateNode} from '../../execution/admission/node-talk.ts'

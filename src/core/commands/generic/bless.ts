@@ -3,8 +3,10 @@ import {requestOf} from '../../../resp/request.ts'
 import {ERR_NO_SUCH_KEY, ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import {withHandlers} from '../../execution/handlers.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
+import {helpReply} from '../shared/help.ts'
 import {levelRefusal} from '../shared/level.ts'
 import {
+  ANY_STATE,
   COUNT,
   GROW_FAST,
   KEY,
@@ -74,6 +76,7 @@ const SPECS: readonly CommandSpec[] = [
     summary: 'Iterates over the protected keys.',
     args: [integer('cursor'), word(NO_EVICT), COUNT],
   }),
+  spec('help', 2, ANY_STATE, '8.12.0', {summary: 'Returns helpful text about the subcommands.'}),
 ]
 
 export const BLESS_COMMAND: CommandSpec = spec('bless', -2, [], '8.12.0', {
@@ -84,5 +87,6 @@ export const BLESS_COMMAND: CommandSpec = spec('bless', -2, [], '8.12.0', {
     clear: (c) => change(c, false),
     get,
     scan: scanBlessed,
+    help: (c) => helpReply(c, BLESS_COMMAND),
   }),
 })

@@ -1,6 +1,6 @@
 /** EVAL, EVALSHA and SCRIPT. */
 import {latin1} from '../../../base/latin1.ts'
-import {sha1} from '../../../base/sha1.ts'
+import {sha1} from '../../../base/native/sha1.ts'
 import {withHandlers, withSubcommands} from '../../execution/handlers.ts'
 import {helpReply} from '../shared/help.ts'
 import {inTurn, isFlushMode, keyCountOf, sourceArgument} from './access.ts'

@@ -6,7 +6,7 @@
  * its own, so the client needs no more than in Redis.
  */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
-import {passwordHash} from '../../../base/password-hash.ts'
+import {passwordHash} from '../../../base/native/password-hash.ts'
 import {ERR_SYNTAX, WAITING, type Context} from '../../execution/context.ts'
 import {procedure} from '../../execution/cluster-wide/whole-cluster.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'

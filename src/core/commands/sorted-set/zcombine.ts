@@ -56,7 +56,7 @@ function combine(c: Context, operation: Operation, purpose: number): void {
   const members = new CombinedMembers(c, {operation, first, count: keys, weights, aggregate, limit})
   if (purpose === STORE) return startStore(c, 1, (_job, set) => members.fill(set), c.command.spec.name)
   if (purpose === COUNT) return startSteps(c, {isReadOnly: true}, () => countMembers(members))
-  const name = new LockedKey(c, 1)
+  const name = new LockedKey(c, first)
   startSteps(c, {isReadOnly: true}, (job) => giveMembers(job, name, members, hasScores))
 }
 

@@ -2,7 +2,7 @@
  * A user's rules, which ACL SETUSER changes, ACL LIST shows and the cluster map stores. Strings have one character for
  * each byte.
  */
-import {passwordHash} from '../../../base/password-hash.ts'
+import {passwordHash} from '../../../base/native/password-hash.ts'
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {SelectorRules, SYNTAX} from './selector-rules.ts'
 import type {StoredUser} from '../../../record/catalog.ts'

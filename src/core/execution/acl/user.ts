@@ -2,7 +2,7 @@
  * A user as sessions see it. It stays the same object while the user exists, so a change of its rules applies to all
  * its sessions at once.
  */
-import {passwordHash} from '../../../base/password-hash.ts'
+import {passwordHash} from '../../../base/native/password-hash.ts'
 import {ALLOWED, Selector} from './selector.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandTable} from '../command/command-table.ts'

@@ -3,7 +3,7 @@
  * the users that it knew last, because replaying the Raft log passes through every past state. `default` is in the
  * catalog only if it has been changed.
  */
-import {passwordHash} from '../../../base/password-hash.ts'
+import {passwordHash} from '../../../base/native/password-hash.ts'
 import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../../base/user-names.ts'
 import {DenialLog} from './denial-log.ts'
 import {ExportPasswords} from './export-passwords.ts'

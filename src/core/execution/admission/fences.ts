@@ -15,7 +15,7 @@
 import {NO_TAG, tagOf} from '../../../base/database-tag.ts'
 import {ownerOfTag} from '../../../base/spread.ts'
 import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'
-import {tagsIn} from '../../storage/keyspace/tag-counts.ts'
+import {tagsIn} from '../../storage/keyspace/counts/tag-counts.ts'
 import {RUNS_SCRIPT, USES_DATABASE, mayWrite, type Command} from '../command/command.ts'
 import {NO_DATABASE, reachOf} from '../command/database-indexes.ts'
 import {bucketOfKeys} from '../database/key-buckets.ts'

@@ -3,7 +3,7 @@
  * They log in as `default` with their own password, which keeps out a node whose password is wrong. That may fail once
  * the cluster defines `default`. They then log in as NODE_USER, which may ask only those questions.
  */
-import {passwordHash} from '../../../base/password-hash.ts'
+import {passwordHash} from '../../../base/native/password-hash.ts'
 import type {Context} from '../context.ts'
 
 /** Checks a login as NODE_USER. Returns true if the session now counts as another node's. */

@@ -6,7 +6,7 @@
  * A save is most needed when the cluster is in trouble. So a node that hears nothing of a round ends its file alone.
  */
 import {formatAddress} from '../../../base/address.ts'
-import {sha1} from '../../../base/sha1.ts'
+import {sha1} from '../../../base/native/sha1.ts'
 import {isLive} from '../../../base/spread.ts'
 import {Session} from '../session/session.ts'
 import {SAVE_PAUSE_MS, SaveRound, type RoundEngine, type SaveState, type SaveStep} from './save-round.ts'

@@ -1,7 +1,7 @@
 /** The buckets of a request's keys. */
 import {keyBucket} from '../../../base/crc16.ts'
 import {isReceiptKey} from '../../../base/receipt-key.ts'
-import {hasTags} from '../../storage/keyspace/tag-counts.ts'
+import {hasTags} from '../../storage/keyspace/counts/tag-counts.ts'
 import {MANY_BUCKETS, NO_BUCKET} from '../session/session.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Command} from '../command/command.ts'

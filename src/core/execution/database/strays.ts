@@ -2,7 +2,7 @@
  * The scripts that have lately used keys outside the bucket of their declared ones. Their first run in that bucket
  * would be wasted, so they begin as transactions over several buckets.
  */
-import {sha1} from '../../../base/sha1.ts'
+import {sha1} from '../../../base/native/sha1.ts'
 import {RUNS_SCRIPT} from '../command/command.ts'
 import type {QueuedCommand} from '../session/session.ts'
 

@@ -7,7 +7,7 @@
  * Any client can ask for a replay, so a subscriber gets a *proof* of its subscriptions and of a cursor at which it had
  * them. A node replays nothing from before that cursor. A proof is a hash with a key that only the nodes know.
  */
-import {shortHash} from '../../../base/sha1.ts'
+import {shortHash} from '../../../base/native/sha1.ts'
 import {formatCursor, parseCursor, type Cursor} from '../../../protocol/message-ids.ts'
 import {noticeOf} from '../../../protocol/proxy-talk.ts'
 import type {Host} from '../host.ts'

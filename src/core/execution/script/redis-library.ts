@@ -1,5 +1,5 @@
 /** The Lua table `redis`, and Redis' other changes to Lua's globals. */
-import {sha1} from '../../../base/sha1.ts'
+import {sha1} from '../../../base/native/sha1.ts'
 import {REDIS_COMPAT_VERSION} from '../../../constants.ts'
 import {anyAt, library, untilZero} from '../../../lua/lib/arguments.ts'
 import {protectedCall} from '../../../lua/lib/base.ts'

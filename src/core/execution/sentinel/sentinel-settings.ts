@@ -8,7 +8,7 @@ export interface SentinelSettings {
   readonly names: readonly string[]
   /** True if the commands that clients send to a sentinel need no password on the standalone port. */
   readonly isOpen: boolean
-  /** The hash of the sentinel port's password (base/password-hash.ts), or null if it has none. */
+  /** The hash of the sentinel port's password (base/native/password-hash.ts), or null if it has none. */
   readonly passwordHash: string | null
 }
 

@@ -15,7 +15,7 @@ import {BUCKET_COUNT, OUT_OF_TOUCH_MS} from '../../../constants.ts'
 import {ROLE_DOWN} from '../../cluster/replication/roles.ts'
 import {takeCensus} from './census.ts'
 import {ROUND_PATIENCE_MS, Rounds} from './rounds.ts'
-import {ALL_BUCKETS_CHECKSUM} from '../../storage/keyspace/served-counts.ts'
+import {ALL_BUCKETS_CHECKSUM} from '../../storage/keyspace/counts/served-counts.ts'
 import {
   REPORT_REPLICAS,
   REPORT_SIZES,

@@ -11,7 +11,7 @@
  * kept until the request has ended, and are put back if the value has not changed.
  */
 import {assert} from '../../../base/assert.ts'
-import {READ_HEAD_BYTES, WRITTEN_HEAD_BYTES, Zstd, compressedBytesMax} from '../../../base/zstd.ts'
+import {READ_HEAD_BYTES, WRITTEN_HEAD_BYTES, Zstd, compressedBytesMax} from '../../../base/native/zstd.ts'
 import {Change} from '../../../record/change.ts'
 import {KIND_FIXED, blockSize} from '../keyspace/memory.ts'
 import * as nodes from '../keyspace/node.ts'

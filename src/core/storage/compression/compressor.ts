@@ -48,6 +48,8 @@ export class Compressor {
   systemBytes = 0
   /** The smallest limit of a database, or Infinity. */
   databaseBytes = Infinity
+  /** True while the cluster may have nodes that cannot compress. Clients may then not use the memory that is saved. */
+  mustFitPlain: () => boolean = () => false
   readonly #keyspace: Keyspace
   readonly #random: Prng
   readonly #learners = new Map<number, Learner>()
@@ -72,7 +74,9 @@ export class Compressor {
 
   get reserveBytes(): number {
     const {bytes, savedBytes} = this.#keyspace.compressed
-    return Math.min(savedBytes, FRESH_SHARE * this.limitBytes + RESERVE_SHARE * bytes)
+    return this.mustFitPlain()
+      ? savedBytes
+      : Math.min(savedBytes, FRESH_SHARE * this.limitBytes + RESERVE_SHARE * bytes)
   }
 
   get isBusy(): boolean {

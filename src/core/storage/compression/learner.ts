@@ -4,7 +4,7 @@
  * compressed keep their dictionary.
  */
 import {NO_TAG, tagBucket} from '../../../base/database-tag.ts'
-import {Zstd} from '../../../base/zstd.ts'
+import {Zstd} from '../../../base/native/zstd.ts'
 import {keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {SAMPLED_BYTES_MAX, SHARERS_MIN, train} from './train.ts'
 import type {Prng} from '../../../base/prng.ts'

@@ -4,7 +4,7 @@
  * A dictionary outlives the values, so it must be no copy of one. It has only texts in which every run of GRAM_BYTES
  * bytes occurs in at least SHARERS_MIN samples. Of all other bytes it knows only how frequent each is.
  */
-import {dictionaryOf} from '../../../base/zstd.ts'
+import {dictionaryOf} from '../../../base/native/zstd.ts'
 import type {Prng} from '../../../base/prng.ts'
 
 export const SHARERS_MIN = 8

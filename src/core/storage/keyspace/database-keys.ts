@@ -1,7 +1,7 @@
 /** Separates the stored keys of one database from the other keys in its buckets, and counts them without a scan. */
 import {tagBucket} from '../../../base/database-tag.ts'
 import {SPREAD_TAG, ownerOfTag, type Spread} from '../../../base/spread.ts'
-import {tagsIn} from './tag-counts.ts'
+import {tagsIn} from './counts/tag-counts.ts'
 import type {Keyspace} from './keyspace.ts'
 
 export interface KeyCount {

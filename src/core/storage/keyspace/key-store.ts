@@ -43,11 +43,12 @@ import {
   valueRoom,
 } from './node.ts'
 import {OP_CLEAR, OP_DELETE, OP_PERSIST, OP_BLESS, OP_UNBLESS} from '../../../record/op.ts'
-import {ServedCounts} from './served-counts.ts'
-import {TagCounts} from './tag-counts.ts'
+import {ServedCounts} from './counts/served-counts.ts'
+import {TagCounts} from './counts/tag-counts.ts'
 import {Usage} from './usage.ts'
-import {BucketGroups} from './bucket-groups.ts'
-import {BucketBytes} from './bucket-bytes.ts'
+import {BucketGroups} from './counts/bucket-groups.ts'
+import {BucketBytes} from './counts/bucket-bytes.ts'
+import {Garbage} from './garbage.ts'
 import {BlessedKeys} from './blessed-keys.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {KeyWatcher} from './key-watcher.ts'
@@ -55,8 +56,6 @@ import type {KeyWatcher} from './key-watcher.ts'
 const DESCRIPTOR_GRANULES = DESCRIPTOR_BYTES / 8
 /** A large value with at most this many parts is freed at once. A bigger one is freed later, in steps. */
 const FREE_NOW_MAX = 16
-/** `collect` frees this many nodes at a time, and then charges its budget for them and for their parts. */
-const CLEAR_STEP = 64
 
 export abstract class KeyStore {
   readonly memory: Memory
@@ -76,17 +75,11 @@ export abstract class KeyStore {
   /** The number of keys, and the number of those that have an expiry. */
   keyCount = 0
   expiringCount = 0
+  freedNodes = 0
 
   readonly #buckets: number
   readonly #groups = new BucketGroups((bucket) => this.bucketCount(bucket))
-  /** Tables whose nodes wait to be freed. */
-  readonly #garbage: {readonly table: number; readonly bucket: number}[] = []
-  /**
-   * Callbacks that free the other blocks of deleted values. Each frees about `blocks` blocks per call, and returns true
-   * when it is done.
-   */
-  readonly #remains: {readonly free: (blocks: number) => boolean; readonly bucket: number}[] = []
-  #freedNodes = 0
+  readonly #garbage: Garbage = new Garbage(this)
 
   /** `seed`: 32 random bits for the hash. `now`: Unix ms. */
   constructor(seed: number, now: number) {
@@ -238,40 +231,21 @@ export abstract class KeyStore {
     this.tags.cleared(bucket)
     this.queueCounts[bucket] = 0
     this.bucketBytes.enter(bucket)
-    this.#garbage.push({table: this.dict.detach(table), bucket})
+    this.#garbage.addTable(this.dict.detach(table))
   }
 
   get hasGarbage(): boolean {
-    return this.#garbage.length > 0 || this.#remains.length > 0
+    return !this.#garbage.isEmpty
   }
 
-  /** Queues a callback that frees, in steps, the blocks of a deleted value that are not in a table. See `#remains`. */
+  /** Queues a callback that frees, in steps, the blocks of a deleted value that are not in a table. See garbage.ts. */
   collectLater(free: (blocks: number) => boolean): void {
-    this.#remains.push({free, bucket: this.bucketBytes.current})
+    this.#garbage.addRemains(free)
   }
 
   /** Frees about `budget` nodes of cleared buckets and deleted large values. Returns the remaining budget. */
   collect(budget: number): number {
-    let left = budget
-    for (; left > 0 && this.#remains.length > 0; left -= CLEAR_STEP) {
-      const {free, bucket} = this.#remains.at(-1)!
-      this.bucketBytes.enter(bucket)
-      if (free(CLEAR_STEP)) this.#remains.pop()
-    }
-    while (left > 0 && this.#garbage.length > 0) {
-      const {table: dict, bucket} = this.#garbage.at(-1)!
-      this.bucketBytes.enter(bucket)
-      // Freeing a key may push its value's table onto `#garbage`. The current table is then finished later.
-      const before = this.#garbage.length
-      const freed = this.#freedNodes
-      // Free a few nodes at a time: each may be a hash whose fields count against the budget too.
-      this.dict.clear(dict, Math.min(left, CLEAR_STEP), this.#releaseVisitor)
-      left -= this.#freedNodes - freed + 1
-      if (this.#garbage.length !== before || this.dict.slots(dict) > 0) continue
-      this.#garbage.pop()
-      this.memory.free(dict)
-    }
-    return Math.max(left, 0)
+    return this.#garbage.collect(budget)
   }
 
   /** Frees a node that is no longer in any table, together with the parts of its value. */
@@ -283,12 +257,8 @@ export abstract class KeyStore {
   /** Frees the table of a large value and the nodes in it, in steps if they are many. */
   releaseTable(table: number): void {
     this.dict.setOwner(table, 0)
-    if (this.dict.count(table) <= FREE_NOW_MAX) {
-      this.dict.clear(table, Number.MAX_SAFE_INTEGER, this.#releaseVisitor)
-      this.memory.free(table)
-    } else {
-      this.#garbage.push({table, bucket: this.bucketBytes.current})
-    }
+    if (this.dict.count(table) <= FREE_NOW_MAX) this.#garbage.freeTable(table)
+    else this.#garbage.addTable(table)
   }
 
   /** Frees a key's node that is not in any index, because it was detached or never entered. */
@@ -302,18 +272,6 @@ export abstract class KeyStore {
   /** The bucket that a key's node is in. */
   bucketOf(node: number): number {
     return keyBucket(pageBytes(this.memory, node), keyOffset(this.memory, node), keyLength(this.memory, node))
-  }
-
-  /** True if the node is a key that can be reached (not one that waits to be freed). */
-  isReachable(bucket: number, node: number): boolean {
-    const memory = this.memory
-    const bytes = pageBytes(memory, node)
-    return this.locate(bucket, this.hashOf(node), bytes, keyOffset(memory, node), keyLength(memory, node)) === node
-  }
-
-  /** True if the key has expired by `now` (Unix ms). */
-  isExpired(node: number, now: number): boolean {
-    return expireAt(this.memory, node) <= now
   }
 
   /** The first bucket at or after `from` that has keys, or -1. */
@@ -330,11 +288,6 @@ export abstract class KeyStore {
   /** Picks a node of the table almost uniformly at random. */
   fairNode(table: number, random: () => number): number {
     return this.dict.fair(table, random)
-  }
-
-  /** A node of the table, chosen by two random numbers (0..1); 0 if it is empty. */
-  randomNode(table: number, random1: number, random2: number): number {
-    return this.dict.random(table, random1, random2)
   }
 
   /**
@@ -459,10 +412,8 @@ export abstract class KeyStore {
     if ((flags & FLAG_EXPIRES) !== 0) this.wheel.unlink(node)
     if ((flags & FLAG_PLAIN) === 0) this.compressed.note(node, -1)
     this.memory.free(node)
-    this.#freedNodes++
+    this.freedNodes++
   }
-
-  readonly #releaseVisitor = (node: number): void => this.release(node)
 
   #countQueue(bucket: number, node: number, change: number): void {
     const type = typeOf(this.memory, node)

@@ -1,6 +1,7 @@
 /** The keys of a node (key-store.ts) together with the types of their values, which are built on that store. */
 import {Types} from '../types/registry.ts'
 import {KeyStore} from './key-store.ts'
+import {expireAt, keyLength, keyOffset, pageBytes} from './node.ts'
 import {Prefetch} from './prefetch.ts'
 import {ReceiptTable} from '../receipts/receipt-table.ts'
 import {IntentTable} from '../receipts/intent-table.ts'
@@ -27,6 +28,18 @@ export class Keyspace extends KeyStore {
    * (replication/applier.ts). Their keys must not be read. Each bucket's function applies about `budget` more records.
    */
   readonly unfinished = new Map<number, (budget: number) => void>()
+
+  /** True if the node is a key that can be reached (not one that waits to be freed). */
+  isReachable(bucket: number, node: number): boolean {
+    const memory = this.memory
+    const bytes = pageBytes(memory, node)
+    return this.locate(bucket, this.hashOf(node), bytes, keyOffset(memory, node), keyLength(memory, node)) === node
+  }
+
+  /** True if the key has expired by `now` (Unix ms). */
+  isExpired(node: number, now: number): boolean {
+    return expireAt(this.memory, node) <= now
+  }
 
   /** True if a snapshot of the bucket would have no record. */
   isBlank(bucket: number): boolean {

@@ -123,7 +123,7 @@ test('a stale copy is dropped when its bucket is lost', () => {
 
 test('a stale copy is dropped before a write is refused for want of memory', () => {
   const {eviction, keyspace} = subject.engine
-  vi.spyOn(eviction, 'spare').mockImplementation(() => replica.forgetStale())
+  vi.spyOn(subject.engine, 'dropSpareCopies').mockImplementation(() => replica.forgetStale())
   eviction.maxBytes = keyspace.memory.usedBytes - 1
   expect(subject.run('set', 'other', 'v')).toBe('OK')
   expect(replica.copy[BUCKET]).toBe(COPY_NONE)

@@ -66,7 +66,7 @@ describe('CONFIG', () => {
   it('SET that fails costs no keys', () => {
     const stage = new Stage()
     const client = stage.connect()
-    client.call('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru')
+    client.call('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru', 'compress-values', 'no')
     for (let i = 0; i < 2000; i++) client.call('SET', `k${i}`, 'v'.repeat(1000))
     expect(client.call('CONFIG', 'SET', 'maxmemory', '100kb', 'nosuch', '1')).toMatch(/^-ERR Unknown option/)
     expect(client.call('DBSIZE')).toBe(2000)

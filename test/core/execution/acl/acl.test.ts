@@ -1,6 +1,6 @@
 /** Users: what no comparison of decisions with redis-server shows (test/compat/differential/acl.test.ts). */
 import {describe, expect, test} from 'vitest'
-import {passwordHash} from '../../../../src/base/password-hash.ts'
+import {passwordHash} from '../../../../src/base/native/password-hash.ts'
 import {USERS_BYTES_MAX} from '../../../../src/constants.ts'
 import {withoutSecrets} from '../../../../src/core/execution/stats/monitor.ts'
 import {splitInline} from '../../../../src/resp/inline.ts'

@@ -4,7 +4,7 @@
  */
 import {beforeEach, describe, expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
-import {sha1} from '../../../../src/base/sha1.ts'
+import {sha1} from '../../../../src/base/native/sha1.ts'
 import {CATALOG_EVAL_SCRIPTS_MAX} from '../../../../src/constants.ts'
 import {Catalog} from '../../../../src/core/cluster/map/catalog.ts'
 import {DONE, PARKED, WAITING} from '../../../../src/core/execution/context.ts'

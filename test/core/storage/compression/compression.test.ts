@@ -156,6 +156,17 @@ describe('with every value compressed after every request', () => {
   }
 })
 
+test('beside nodes that cannot compress, a full node has no more data than fits there', () => {
+  const t = filled()
+  const {keyspace, eviction} = t.engine
+  keyspace.compressor.mustFitPlain = () => true
+  eviction.maxBytes = keyspace.memory.usedBytes + 50_000
+  t.advance(30_000)
+  expect(count(t)).toBe(KEYS)
+  for (let i = KEYS; t.run('SET', `k${i}`, sessionText(i)) === 'OK'; i++);
+  expect(keyspace.plainBytes - eviction.maxBytes).toBeLessThan(5_000)
+})
+
 test('an index finds, returns and follows compressed documents', () => {
   const t = new TestEngine()
   const c = t.connectTo(0)

@@ -144,7 +144,7 @@ test('dict: an empty bucket has no slots and ends a scan at once', () => {
   const {keyspace} = new TestEngine().engine
   expect(keyspace.dict.slots(keyspace.table(BUCKET))).toBe(0)
   expect(keyspace.dict.scan(keyspace.table(BUCKET), 5, () => undefined)).toBe(0)
-  expect(keyspace.randomNode(keyspace.table(BUCKET), 0.5, 0.5)).toBe(0)
+  expect(keyspace.dict.random(keyspace.table(BUCKET), 0.5, 0.5)).toBe(0)
 })
 
 test('dict: a cleared bucket is empty at once and freed in steps no larger than their budget', () => {

@@ -1,5 +1,5 @@
 /** Requests over several buckets meet expiry, other blocked clients and full nodes as they would on one server. */
-import {sha1} from '../../../../src/base/sha1.ts'
+import {sha1} from '../../../../src/base/native/sha1.ts'
 import {ERR_OUT_OF_MEMORY} from '../../../../src/core/execution/context.ts'
 import {Players, leftOver, scenario} from './players.ts'
 import {SETTLE_MS} from './route.ts'

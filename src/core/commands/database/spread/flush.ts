@@ -8,7 +8,7 @@ import {reportDatabase, type Flush} from '../../../execution/cluster-wide/flush-
 import {spreadKeysOf, takeCensus} from '../../../execution/sizes/census.ts'
 import {hasCommonLog} from '../../../execution/undo/logs-of.ts'
 import {isHiddenTag} from '../../../storage/keyspace/database-keys.ts'
-import {tagsIn} from '../../../storage/keyspace/tag-counts.ts'
+import {tagsIn} from '../../../storage/keyspace/counts/tag-counts.ts'
 import type {Context} from '../../../execution/context.ts'
 import {indexDropper} from '../../../execution/cluster-wide/index-catalog.ts'
 

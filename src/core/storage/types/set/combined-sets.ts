@@ -73,7 +73,16 @@ export class CombinedSets {
     this.#walked = how === UNION || excludes ? ordered.length : Math.min(1, ordered.length)
     this.isDone = this.#walked === 0 || (how !== UNION && ordered[0]!.count === 0)
     this.#excludes = excludes
-    this.#keep = this.isDone ? null : (keep ?? (how === UNION ? new Change() : null))
+    this.#keep = this.isDone ? null : (keep ?? (how === UNION ? this.#temporaryName() : null))
+  }
+
+  /** A temporary set has the key of a source, so that its memory counts for their bucket. */
+  #temporaryName(): Change {
+    const {key} = this.#sources[0]!
+    const change = new Change()
+    change.bucket = this.#bucket
+    change.setKey(key, 0, key.length)
+    return change
   }
 
   #makeSet(change: Change): number {
@@ -101,7 +110,7 @@ export class CombinedSets {
 
   /** Does about `budget` nodes of work. Returns the budget spent. */
   step(budget: number, visit: PartVisitor): number {
-    if (this.#step === 0 && this.#excludes) this.#excluded = this.#makeSet(new Change())
+    if (this.#step === 0 && this.#excludes) this.#excluded = this.#makeSet(this.#temporaryName())
     if (this.#step === 0 && this.#keep !== null) this.#found = this.#makeSet(this.#keep)
     this.#visit = visit
     this.#cost = 0

@@ -2,7 +2,7 @@
  * Counts the keys in each group of 128 buckets. A random key, or the next bucket with keys, can then be found without
  * visiting all 16,384 buckets.
  */
-import {BUCKET_COUNT} from '../../../constants.ts'
+import {BUCKET_COUNT} from '../../../../constants.ts'
 
 const GROUP_SHIFT = 7
 const GROUP_BUCKETS = 1 << GROUP_SHIFT

@@ -3,12 +3,12 @@
  *
  * The functions `zstdCompressSync` and `zstdDecompressSync` prepare the dictionary anew for each value, which takes
  * ten times as long as the value itself. So this file keeps one stream for each direction, and writes to its handle,
- * as those functions do. The handle is the same on every platform, but is no public API: test/base/zstd.test.ts fails
+ * as those functions do. The handle is the same on every platform, but is no public API: test/base/native/zstd.test.ts fails
  * if it changes.
  */
 // eslint-disable-next-line no-restricted-imports -- The streams are only used synchronously, as pure functions.
 import {constants, createZstdCompress, createZstdDecompress, zstdCompressSync} from 'node:zlib'
-import {assert} from './assert.ts'
+import {assert} from '../assert.ts'
 
 interface Stream {
   readonly _handle: {

@@ -5,8 +5,8 @@
  *
  * Hot path: `enter`, measured by `npm run bench`.
  */
-import {BUCKET_COUNT} from '../../../constants.ts'
-import type {Memory} from './memory.ts'
+import {BUCKET_COUNT} from '../../../../constants.ts'
+import type {Memory} from '../memory.ts'
 import type {ServedCounts} from './served-counts.ts'
 
 export class BucketBytes {

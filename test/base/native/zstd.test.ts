@@ -1,11 +1,11 @@
 /** The use of zstd through the handles of Node.js' streams. */
 import {zstdDecompressSync} from 'node:zlib'
 import {expect, test} from 'vitest'
-import {Prng} from '../../src/base/prng.ts'
-import {READ_HEAD_BYTES, WRITTEN_HEAD_BYTES, Zstd, compressedBytesMax} from '../../src/base/zstd.ts'
-import {train} from '../../src/core/storage/compression/train.ts'
-import {finish} from '../../src/json/meter.ts'
-import {noise, sessionText} from '../support/sample-values.ts'
+import {Prng} from '../../../src/base/prng.ts'
+import {READ_HEAD_BYTES, WRITTEN_HEAD_BYTES, Zstd, compressedBytesMax} from '../../../src/base/native/zstd.ts'
+import {train} from '../../../src/core/storage/compression/train.ts'
+import {finish} from '../../../src/json/meter.ts'
+import {noise, sessionText} from '../../support/sample-values.ts'
 
 const samples = Array.from({length: 200}, (_, i) => Buffer.from(sessionText(i)))
 const dictionary = finish(train(samples, new Prng(1)))

@@ -5,12 +5,12 @@
  *
  * Hot path: adding or removing a key in a bucket without a database costs one load.
  */
-import {NO_TAG, tagBucket, tagOf} from '../../../base/database-tag.ts'
-import {BUCKET_COUNT, DATABASES_MAX} from '../../../constants.ts'
-import {keyLength, keyOffset, pageBytes} from './node.ts'
-import {isReceiptKey} from '../../../base/receipt-key.ts'
-import type {Memory} from './memory.ts'
-import type {Dict} from './dict.ts'
+import {NO_TAG, tagBucket, tagOf} from '../../../../base/database-tag.ts'
+import {BUCKET_COUNT, DATABASES_MAX} from '../../../../constants.ts'
+import {keyLength, keyOffset, pageBytes} from '../node.ts'
+import {isReceiptKey} from '../../../../base/receipt-key.ts'
+import type {Memory} from '../memory.ts'
+import type {Dict} from '../dict.ts'
 
 /**
  * When a database reaches LARGE_KEYS, the other keys in its bucket (strangers) are found and tracked, for as long as

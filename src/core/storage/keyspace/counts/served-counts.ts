@@ -2,7 +2,7 @@
  * Running totals of the keys in the buckets that this node serves, receipt keys included. With them INFO and DBSIZE
  * need not visit 16,384 buckets.
  */
-import {BUCKET_COUNT} from '../../../constants.ts'
+import {BUCKET_COUNT} from '../../../../constants.ts'
 
 /**
  * A bucket's share of the checksum of a set of buckets. The numbers are scattered, so that different sets hardly ever
