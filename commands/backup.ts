@@ -72,6 +72,7 @@ export default class Backup extends BaseCommand {
       throw new KvError('E_USAGE', `--max-pause must be from ${PAUSE_MS_MIN} to ${HOLD_MS_MAX} ms.`)
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout) || Infinity
     const path = args.file
+    refuseUrl(path)
     if (path === STDOUT) this.#preparePipe()
     const say = (line: string): void => (path === STDOUT ? this.note(line) : this.print(line))
     const progress = new Progress()
@@ -119,4 +120,22 @@ async function backUpAndReport(options: BackupOptions): Promise<BackupResult> {
 function progressLine({phase, buckets, bytes}: BackupProgress): string {
   if (phase === 'check') return `Checking the file: ${formatBytes(bytes)}`
   return `Copying: ${formatCount(buckets)} of ${formatCount(BUCKET_COUNT)} buckets, ${formatBytes(bytes)}`
+}
+
+/** The command that copies standard input to an object store, by the scheme of its URLs. */
+const UPLOADS: Readonly<Record<string, string>> = {
+  s3: 'aws s3 cp -',
+  gs: 'gcloud storage cp -',
+  https: 'curl --fail --upload-file -',
+}
+
+function refuseUrl(path: string): void {
+  const scheme = /^([a-z][a-z0-9+]+):\/\//i.exec(path)?.[1]?.toLowerCase()
+  if (scheme === undefined) return
+  const upload = Object.hasOwn(UPLOADS, scheme) ? `${UPLOADS[scheme]} ${shellQuote(path)}` : 'rclone rcat REMOTE:PATH'
+  throw new KvError(
+    'E_USAGE',
+    'kv backup writes to a file or a pipe, not to a URL.',
+    `Pipe it there: kv backup - | ${upload}`,
+  )
 }

@@ -6,3 +6,9 @@ export const DEFAULT_USER = 'default'
 export const NODE_USER = 'kv-node'
 /** May do everything, on a node that was started with a password for it. */
 export const RESCUE_USER = 'kv-rescue'
+
+/** A role is stored as a user who cannot log in. Its name begins with this, and a user's name has no space. */
+export const ROLE_PREFIX = 'role '
+
+export const roleKey = (role: string): string => ROLE_PREFIX + role
+export const isRole = ({name}: {readonly name: string}): boolean => name.startsWith(ROLE_PREFIX)

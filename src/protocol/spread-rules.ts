@@ -24,6 +24,7 @@ export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([...HOLDS_AL
 export const WAKING_COMMANDS: ReadonlySet<string> = new Set([
   ...['lpush', 'rpush', 'lpushx', 'rpushx', 'linsert', 'lmove', 'blmove', 'rpoplpush', 'brpoplpush', 'sort'],
   ...['zadd', 'zincrby', 'zunionstore', 'zinterstore', 'zdiffstore', 'zrangestore', 'geoadd', 'geosearchstore'],
+  ...['lmovem', 'blmovem', 'zmove', 'bzmove', 'zmovemember', 'xnack'],
   ...['georadius', 'georadiusbymember', 'xadd', 'xgroup|setid', 'rename', 'renamenx', 'copy', 'restore'],
   ...['eval', 'evalsha', 'fcall', 'publish', 'spublish'],
 ])

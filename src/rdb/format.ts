@@ -6,7 +6,8 @@
  *   payload:  type value | version u16 | CRC-64
  *
  * Both servers use the same format up to version 11. After that, Redis numbers its versions from 12 and Valkey from 80,
- * and they give different meanings to type 22 and opcode 243.
+ * and they give different meanings to the types from 22 on and to the opcodes up to 243. A server gives each new encoding
+ * a new type, so a file of any version can be read as long as kv knows its types and opcodes.
  */
 
 export const TYPE_STRING = 0
@@ -39,11 +40,25 @@ export const TYPE_HASH_EXPIRING_LISTPACK = 25
 export const TYPE_STREAM_4 = 26
 export const TYPE_STREAM_5 = 27
 export const TYPE_ARRAY = 28
+/** Hashes with a template (templates.ts). */
+export const TYPE_TEMPLATE_LISTPACK = 29
+export const TYPE_TEMPLATE_LISTPACK_BY_ID = 30
+export const TYPE_TEMPLATE = 31
+export const TYPE_TEMPLATE_BY_ID = 32
+export const TYPE_BITMAP = 33
+export const TYPE_SET_EXPIRING_LISTPACK = 34
+export const TYPE_SET_EXPIRING = 35
+export const TYPE_VALKEY_PATH_HASH = 23
 
+/** Types count up and opcodes count down. kv takes a byte from this one on for an opcode. */
+export const OPCODE_FIRST = 200
+export const OPCODE_REDIS_BLESS = 241
+export const OPCODE_REDIS_TEMPLATE = 242
 /** Redis: metadata that modules have attached to the next key. Valkey: a slot that is being imported. */
 export const OPCODE_243 = 243
 export const OPCODE_SLOT_INFO = 244
 export const OPCODE_FUNCTION = 245
+export const OPCODE_FUNCTION_RC = 246
 export const OPCODE_MODULE_AUX = 247
 export const OPCODE_IDLE = 248
 export const OPCODE_FREQUENCY = 249
@@ -58,9 +73,8 @@ export const OPCODE_EOF = 255
 export const VERSION_PORTABLE = 10
 export const VERSION_CHECKSUM = 5
 export const VERSION_REDIS_FIELD_EXPIRY = 12
-/** The version that Redis 8.8 writes. */
-export const VERSION_REDIS_MAX = 14
-/** The version that Valkey 9 writes. */
+export const VERSION_REDIS_MEMBER_EXPIRY = 17
+/** Valkey's first own version. */
 export const VERSION_VALKEY = 80
 
 export const MAGIC_BYTES = 9
@@ -71,10 +85,6 @@ export type Dialect = 'redis' | 'valkey'
 
 export function versionOfDialect(dialect: Dialect): number {
   return dialect === 'redis' ? VERSION_REDIS_FIELD_EXPIRY : VERSION_VALKEY
-}
-
-export function isKnownVersion(version: number): boolean {
-  return (version >= 1 && version <= VERSION_REDIS_MAX) || version === VERSION_VALKEY
 }
 
 export function magicOf(version: number): string {
@@ -102,4 +112,12 @@ export class RdbError extends Error {
 
 export function damaged(what: string): never {
   throw new RdbError('damaged', what)
+}
+
+/** For a type or opcode that a later server has added. Nothing after it can be read. */
+export function unknown(what: string, version: number): RdbError {
+  return new RdbError(
+    'unsupported',
+    `${what} of the format ${magicOf(version)}, which this version of kv does not know`,
+  )
 }

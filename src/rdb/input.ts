@@ -28,6 +28,8 @@ export class RdbInput {
   readonly name = new Span()
   readonly value = new Span()
   readonly size: number
+  /** The field names of the hash templates that a file has defined so far, by id. */
+  readonly templates = new Map<number, readonly Buffer[]>()
   readonly #source: ByteSource | null
   readonly #crc: Crc64 | null
   readonly #window: Buffer

@@ -1,7 +1,7 @@
 /** The footer of a DUMP or FUNCTION DUMP payload: the RDB version, and the CRC-64 of everything before it. */
 import {SCRIPT_BYTES_MAX} from '../constants.ts'
 import {Crc64} from './crc64.ts'
-import {CRC_BYTES, OPCODE_FUNCTION, VERSION_PORTABLE, damaged, isKnownVersion} from './format.ts'
+import {CRC_BYTES, OPCODE_FUNCTION, VERSION_PORTABLE, damaged} from './format.ts'
 import {RdbInput} from './input.ts'
 import {RdbOutput} from './output.ts'
 import {STEP_BYTES} from './value-sink.ts'
@@ -17,13 +17,12 @@ export function footOf(version: number, crc: Crc64): Buffer {
 }
 
 /**
- * Yields the number of bytes that each step has checked. Returns the payload's version; 0 if that is unknown or the
- * checksum is wrong.
+ * Yields the number of bytes that each step has checked. Returns the payload's version; 0 if the checksum is wrong.
  */
 export function* checkFoot(payload: Buffer): Generator<number, number, void> {
   const end = payload.length - FOOT_BYTES
   const version = end < 0 ? 0 : payload.readUInt16LE(end)
-  if (!isKnownVersion(version)) return 0
+  if (version === 0) return 0
   const crc = new Crc64()
   for (let at = 0; at < end; at += STEP_BYTES) {
     crc.add(payload, at, Math.min(end, at + STEP_BYTES))

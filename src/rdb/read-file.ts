@@ -7,6 +7,7 @@ import * as rdb from './format.ts'
 import {openValue} from './read-value.ts'
 import {SKIPPED_INDEXES, skipKeyMetadata, skipModuleData} from './skip.ts'
 import {STEP_BYTES, type Reading, type ValueSink} from './value-sink.ts'
+import {readTemplate} from './templates.ts'
 import type {RdbInput} from './input.ts'
 import type {Span} from './span.ts'
 
@@ -56,7 +57,7 @@ export class RdbFileReader {
     this.#readMagic()
     let until = STEP_BYTES
     for (let type = input.byte(); type !== rdb.OPCODE_EOF; type = input.byte()) {
-      if (type >= rdb.OPCODE_243) this.#readOpcode(type)
+      if (type >= rdb.OPCODE_FIRST) this.#readOpcode(type)
       else {
         const value = this.#beginKey(type)
         while (value?.next().done === false) {
@@ -76,9 +77,8 @@ export class RdbFileReader {
   #readMagic(): void {
     const magic = this.#input.raw(this.#input.value, rdb.MAGIC_BYTES)
     this.version = rdb.versionOfMagic(magic.view()) ?? rdb.damaged('it does not begin with REDIS or VALKEY')
-    if (rdb.isKnownVersion(this.version) && magic.text() === rdb.magicOf(this.version)) return
-    const known = `${rdb.magicOf(rdb.VERSION_REDIS_MAX)} (Redis 8.8) and ${rdb.magicOf(rdb.VERSION_VALKEY)} (Valkey 9)`
-    throw new rdb.RdbError('version', `its format is ${magic.text()}, and kv reads formats up to ${known}`)
+    if (this.version > 0 && magic.text() === rdb.magicOf(this.version)) return
+    throw new rdb.RdbError('version', `its format is ${magic.text()}, which no Redis or Valkey writes`)
   }
 
   /** Returns the steps of the value, if it has any. */
@@ -144,9 +144,19 @@ export class RdbFileReader {
         // The name of a slot migration, and its ranges.
         input.string(input.value)
         return this.#skipLengths(2 * input.count())
-      default:
+      case rdb.OPCODE_FUNCTION_RC:
         throw new rdb.RdbError('unsupported', 'it has functions in the form of a release candidate of Redis 7.0')
+      default:
+        return this.#readOwnOpcode(opcode)
     }
+  }
+
+  /** Reads an opcode that only one of the two servers has. */
+  #readOwnOpcode(opcode: number): void {
+    const isOfRedis = this.version < rdb.VERSION_VALKEY
+    if (isOfRedis && opcode === rdb.OPCODE_REDIS_BLESS) this.#head.isBlessed = true
+    else if (isOfRedis && opcode === rdb.OPCODE_REDIS_TEMPLATE) readTemplate(this.#input)
+    else throw rdb.unknown(`it has the opcode ${opcode}`, this.version)
   }
 
   #readCounts(): void {

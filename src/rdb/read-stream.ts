@@ -137,8 +137,7 @@ function* readConsumers(input: RdbInput, sink: ValueSink, revision: number): Rea
   }
   const returned = revision >= 5 ? input.count() : 0
   if (returned > 0) {
-    sink.loss('Pending entries that XNACK gave back now belong to a consumer with an empty name.')
-    sink.consumer({name: Buffer.alloc(0), seen: 0, active: -1})
+    sink.consumer(null)
     yield* readOwned(returned)
   }
   if (unowned.size > 0) damaged('a pending entry has no consumer')

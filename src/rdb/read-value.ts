@@ -9,6 +9,8 @@ import {STEP_BYTES, STEP_ELEMENTS, type Reading, type ValueSink, type ValueForm}
 import {Span} from './span.ts'
 import {openModuleValue} from './read-module.ts'
 import {skipValue} from './skip.ts'
+import {readBitmap} from './roaring.ts'
+import {TEMPLATE_FORMS} from './templates.ts'
 import type {RdbInput} from './input.ts'
 
 /** Reads one element of a value that is stored element by element, or of one that is packed. */
@@ -68,22 +70,24 @@ function packedName(reader: PackedReader): Span {
 }
 
 const element: Plain = (input, sink) => sink.element(input.string(input.value))
-const member: Plain = (input, sink) => sink.member(nameOf(input))
+const member: Plain = (input, sink) => sink.member(nameOf(input), Infinity)
 const field: Plain = (input, sink) => sink.field(nameOf(input), input.string(input.value), Infinity)
 const scored: Plain = (input, sink) => sink.scored(nameOf(input), requireScore(input.double()))
 const scoredByText: Plain = (input, sink) => sink.scored(nameOf(input), textScore(input))
 const packedElement: Packed = (reader, sink) => sink.element(reader.next(first))
-const packedMember: Packed = (reader, sink) => sink.member(packedName(reader))
+const packedMember: Packed = (reader, sink) => sink.member(packedName(reader), Infinity)
 const packedField: Packed = (reader, sink) => sink.field(packedName(reader), reader.next(second), Infinity)
 const packedScored: Packed = (reader, sink) => sink.scored(packedName(reader), scoreOf(reader.next(second)))
 
-const packedExpiringField: Packed = (reader, sink) => {
-  packedName(reader)
-  reader.next(second)
+function packedExpiry(reader: PackedReader): number {
   const at = Number(reader.next(third).text())
-  if (!Number.isSafeInteger(at)) rdb.damaged("a field's expiry is not a number")
-  sink.field(first, second, at === 0 ? Infinity : at)
+  if (!Number.isSafeInteger(at)) rdb.damaged('an expiry is not a number')
+  return at === 0 ? Infinity : at
 }
+
+const packedExpiringField: Packed = (reader, sink) =>
+  sink.field(packedName(reader), reader.next(second), packedExpiry(reader))
+const packedExpiringMember: Packed = (reader, sink) => sink.member(packedName(reader), packedExpiry(reader))
 
 /** Valkey: the time follows the value, and -1 is none. */
 const valkeyField: Plain = (input, sink) => {
@@ -95,14 +99,15 @@ const valkeyField: Plain = (input, sink) => {
 }
 
 /** Redis: the time comes first, counted from `base`, and 0 is none. */
+function expiryAfter(base: number, input: RdbInput): number {
+  const time = input.length()
+  return time === 0 ? Infinity : Math.min(base + time, Number.MAX_SAFE_INTEGER)
+}
+
 function redisField(base: number): Plain {
   return (input, sink) => {
-    const time = input.length()
-    sink.field(
-      nameOf(input),
-      input.string(input.value),
-      time === 0 ? Infinity : Math.min(base + time, Number.MAX_SAFE_INTEGER),
-    )
+    const at = expiryAfter(base, input)
+    sink.field(nameOf(input), input.string(input.value), at)
   }
 }
 
@@ -136,6 +141,19 @@ function* packedHashWithEarliestExpiry(input: RdbInput, sink: ValueSink): Readin
   yield* packed(input, sink, 'listpack', packedExpiringField)
 }
 
+function* setWithEarliestExpiry(input: RdbInput, sink: ValueSink): Reading {
+  const base = input.timeMs() - 1
+  yield* plain(input, sink, () => {
+    const at = expiryAfter(base, input)
+    sink.member(nameOf(input), at)
+  })
+}
+
+function* packedSetWithEarliestExpiry(input: RdbInput, sink: ValueSink): Reading {
+  input.timeMs()
+  yield* packed(input, sink, 'listpack', packedExpiringMember)
+}
+
 function hash22(input: RdbInput, sink: ValueSink, version: number): Reading {
   return plain(input, sink, version >= rdb.VERSION_VALKEY ? valkeyField : redisField(0))
 }
@@ -155,6 +173,7 @@ const streamForm = (revision: number): ValueForm => ({
 
 const FORMS: Readonly<Record<number, ValueForm>> = {
   [rdb.TYPE_STRING]: {type: 'string', read: string},
+  [rdb.TYPE_BITMAP]: {type: 'string', read: readBitmap},
   [rdb.TYPE_LIST]: plainForm('list', element),
   [rdb.TYPE_LIST_ZIPLIST]: packedForm('list', 'ziplist', packedElement),
   [rdb.TYPE_LIST_ZIPLISTS]: {type: 'list', read: listOfZiplists},
@@ -162,6 +181,8 @@ const FORMS: Readonly<Record<number, ValueForm>> = {
   [rdb.TYPE_SET]: plainForm('set', member),
   [rdb.TYPE_SET_INTSET]: packedForm('set', 'intset', packedMember),
   [rdb.TYPE_SET_LISTPACK]: packedForm('set', 'listpack', packedMember),
+  [rdb.TYPE_SET_EXPIRING]: {type: 'set', read: setWithEarliestExpiry},
+  [rdb.TYPE_SET_EXPIRING_LISTPACK]: {type: 'set', read: packedSetWithEarliestExpiry},
   [rdb.TYPE_ZSET_TEXT]: plainForm('zset', scoredByText),
   [rdb.TYPE_ZSET]: plainForm('zset', scored),
   [rdb.TYPE_ZSET_ZIPLIST]: packedForm('zset', 'ziplist', packedScored),
@@ -174,6 +195,7 @@ const FORMS: Readonly<Record<number, ValueForm>> = {
   [rdb.TYPE_HASH_EXPIRING_LISTPACK_RC]: packedForm('hash', 'listpack', packedExpiringField),
   [rdb.TYPE_HASH_EXPIRING]: {type: 'hash', read: hashWithEarliestExpiry},
   [rdb.TYPE_HASH_EXPIRING_LISTPACK]: {type: 'hash', read: packedHashWithEarliestExpiry},
+  ...TEMPLATE_FORMS,
   [rdb.TYPE_STREAM_1]: streamForm(1),
   [rdb.TYPE_STREAM_2]: streamForm(2),
   [rdb.TYPE_STREAM_3]: streamForm(3),

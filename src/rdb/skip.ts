@@ -1,15 +1,24 @@
 /**
- * Skips data that kv cannot hold: data of modules, and Redis' arrays. Each function throws an RdbError on bad bytes.
+ * Skips data that kv cannot hold: data of modules, Redis' arrays and Valkey's path hashes. Each function throws an
+ * RdbError on bad bytes.
  */
-import {RdbError, TYPE_ARRAY, TYPE_MODULE_OPAQUE, VERSION_VALKEY, damaged} from './format.ts'
+import {
+  RdbError,
+  TYPE_ARRAY,
+  TYPE_MODULE_OPAQUE,
+  TYPE_VALKEY_PATH_HASH,
+  VERSION_VALKEY,
+  damaged,
+  unknown,
+} from './format.ts'
 import {readModuleId, readUnsigned, skipItems} from './module-items.ts'
 import type {RdbInput} from './input.ts'
 
 /** Returns a description of the value's type, for messages. */
 export function skipValue(input: RdbInput, type: number, version: number): string {
   if (type === TYPE_ARRAY && version < VERSION_VALKEY) return skipArray(input)
-  if (type !== TYPE_MODULE_OPAQUE)
-    throw new RdbError('unsupported', `a value has the type ${type}, which kv does not know`)
+  if (type === TYPE_VALKEY_PATH_HASH && version >= VERSION_VALKEY) return skipPathHash(input)
+  if (type !== TYPE_MODULE_OPAQUE) throw unknown(`a value has the type ${type}`, version)
   const {name} = readModuleId(input)
   throw new RdbError('unsupported', `a value has the module type ${name}, in a form that only its module can skip`)
 }
@@ -52,4 +61,13 @@ function skipArray(input: RdbInput): string {
     else input.string(input.value)
   }
   return 'array'
+}
+
+/** Each path has its fields and values. */
+function skipPathHash(input: RdbInput): string {
+  for (let paths = input.count(); paths > 0; paths--) {
+    input.string(input.value)
+    for (let left = 2 * input.count(); left > 0; left--) input.string(input.value)
+  }
+  return 'path hash'
 }

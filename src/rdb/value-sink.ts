@@ -42,8 +42,8 @@ export interface ValueSink {
   string(value: Span): void
   /** An element of a list. */
   element(value: Span): void
-  /** A member of a set. */
-  member(name: Span): void
+  /** A member of a set. `expireAt`: unix ms, or Infinity. */
+  member(name: Span, expireAt: number): void
   /** A member of a sorted set. */
   scored(name: Span, score: number): void
   /** A field of a hash. `expireAt`: unix ms, or Infinity. */
@@ -55,7 +55,8 @@ export interface ValueSink {
   entry(id: StreamId, fieldsAndValues: readonly Buffer[]): void
   streamFacts(facts: StreamFacts): void
   group(group: StreamGroup): void
-  consumer(consumer: StreamConsumer): void
+  /** Null: the pending entries that follow were given back with XNACK, and have no consumer. */
+  consumer(consumer: StreamConsumer | null): void
   pending(entry: PendingEntry): void
   /** A JSON document's compact text. */
   document(text: Buffer): Reading

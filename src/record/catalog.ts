@@ -192,11 +192,3 @@ export function decodeCatalog(bytes: Buffer): RecordedCatalog | null {
 export function isCatalogNote(kind: number, body: Buffer): boolean {
   return kind === LOG_NOTE && body.subarray(0, NOTE_HEAD.length).equals(NOTE_HEAD)
 }
-
-/** Returns the body of a log entry without password hashes, so that it can be shown. */
-export function withoutPasswords(kind: number, body: Buffer): Buffer {
-  const catalog = isCatalogNote(kind, body) ? decodeCatalog(body) : null
-  if (!catalog?.users) return body
-  const users = catalog.users.map((user) => ({...user, rules: user.rules.filter((rule) => !rule.startsWith('#'))}))
-  return encodeCatalog({...catalog, users})
-}

@@ -1,11 +1,10 @@
 /**
  * Commands that Redis 8 writes to its replicas and append-only files, and kv lacks. Each is rewritten or dropped so as
- * to give the same keys as an RDB of that server would: a stream loses its idempotent producers, and an entry that
- * XNACK gave back belongs to a consumer with an empty name.
+ * to give the same keys as an RDB of that server would: a stream loses its idempotent producers, and a roaring
+ * bitmap is a string.
  */
 import type {Request} from '../resp/request.ts'
 
-const DELIVERIES_MAX = '9223372036854775807'
 /** Options of XADD that come before its id, and the number of arguments that follow each. */
 const XADD_OPTIONS: ReadonlyMap<string, number> = new Map(
   Object.entries({NOMKSTREAM: 0, KEEPREF: 0, DELREF: 0, ACKED: 0, MAXLEN: 1, MINID: 1, LIMIT: 1, IDMPAUTO: 1, IDMP: 2}),
@@ -22,28 +21,10 @@ function xadd(args: Buffer[]): Buffer[] {
   return args
 }
 
-/** XNACK key group SILENT|FAIL|FATAL IDS count id... [RETRYCOUNT n] [FORCE]. SILENT takes one delivery back. */
-function xnack(args: Buffer[]): Buffer[] {
-  const at = args.findIndex((arg, i) => i > 3 && wordOf(arg) === 'IDS')
-  const end = at + 2 + Number(wordOf(args[at + 1]))
-  if (at < 0 || !(end <= args.length)) return args
-  const fatal = wordOf(args[3]) === 'FATAL' ? ['RETRYCOUNT', DELIVERIES_MAX] : []
-  const options = [
-    'TIME',
-    '0',
-    'JUSTID',
-    'KVNACK',
-    wordOf(args[3]) === 'SILENT' ? '1' : '0',
-    ...fatal,
-    ...args.slice(4, at),
-    ...args.slice(end),
-  ]
-  const words = ['XCLAIM', args[1]!, args[2]!, '', '0', ...args.slice(at + 2, end), ...options]
-  return words.map((word) => Buffer.from(word))
-}
+const bitroarop = (args: Buffer[]): Buffer[] => args.with(0, Buffer.from('BITOP'))
 
 const REWRITES: ReadonlyMap<string, (args: Buffer[]) => Buffer[] | null> = new Map(
-  Object.entries({xadd, xnack, xcfgset: () => null, xidmprecord: () => null}),
+  Object.entries({xadd, bitroarop, bitconvert: () => null, xcfgset: () => null, xidmprecord: () => null}),
 )
 
 /** `name`: in lower case. */

@@ -26,6 +26,7 @@ export function rulesOf({name, rules}: StoredUser): UserRules {
  * so the result errs towards false.
  */
 export function isWithin(own: UserRules, old: UserRules, ignored = OF_REPLICAS): boolean {
+  if (own.roles.some((role) => !old.roles.includes(role))) return false
   return own.selectors.every((selector) => old.selectors.some((wider) => isSelectorWithin(selector, wider, ignored)))
 }
 

@@ -61,8 +61,8 @@ export class ValueDigest implements rdb.ValueSink {
     this.#add(hashOf(this.#parts, value.view()))
   }
 
-  member(name: Span): void {
-    this.#add(hashOf(0, name.view()))
+  member(name: Span, expireAt: number): void {
+    this.#add(hashOf(0, name.view(), ...(expireAt === Infinity ? [] : [String(expireAt)])))
   }
 
   scored(name: Span, score: number): void {
@@ -86,8 +86,9 @@ export class ValueDigest implements rdb.ValueSink {
     this.#add(hashOf(this.#group, String(lastId)))
   }
 
-  consumer({name}: rdb.StreamConsumer): void {
-    this.#consumer = hashOf(this.#group, name)
+  /** In kv's own DUMP, the entries without a consumer have one with an empty name. */
+  consumer(consumer: rdb.StreamConsumer | null): void {
+    this.#consumer = hashOf(this.#group, consumer?.name ?? '')
     this.#deliveries = (this.#deliveries + this.#consumer) >>> 0
   }
 

@@ -30,6 +30,7 @@ import {complain, printReply, type Printer, type Printing} from './show/print-re
 import {nodesNote} from './show/show.ts'
 import {isStream, streamReplies} from '../cli/connection/stream.ts'
 import {parseLine, type Statement, type Word} from '../cli/input/command-line.ts'
+import {lackFor} from '../core/execution/command/missing-commands.ts'
 import type {Session} from '../cli/exec/session/session.ts'
 import type {Catalogue, Found} from './catalogue.ts'
 
@@ -325,6 +326,9 @@ export class Console {
   #unknown(words: readonly string[]): KvError {
     const {catalogue} = this.#o
     const [first = '', second = ''] = words.map((word) => word.toLowerCase())
+    const lack = lackFor(first)
+    if (lack !== undefined)
+      return new KvError('E_UNKNOWN_COMMAND', `There is no command "${first}".`, `Redis has it, but kv has no ${lack}.`)
     const topic = catalogue.namesAfter([first])
     const typed = topic.length > 0 ? `${first} ${second}`.trim() : first
     const names = [...catalogue.namesAfter([]), ...catalogue.admin.keys()]

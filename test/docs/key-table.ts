@@ -74,9 +74,8 @@ function whereOf({first, last, step, countAt = 0, after}: KeySpec): Partial<KeyP
   return countAt > 0 && first > countAt ? {first: 0, last: 0, step, countAt} : {first, last, step, countAt}
 }
 
-/** A blocking command has its timeout first or last. XREAD has an option for it instead. */
-function secondsAt({name, flags, args = []}: CommandSpec): number {
+/** The arguments before a timeout are single words, unless it is the last. XREAD has an option for it instead. */
+function secondsAt({flags, args = []}: CommandSpec): number {
   const index = flags.includes('blocking') ? args.findIndex((arg) => arg.name === 'timeout') : -1
-  if (index > 0 && index < args.length - 1) throw new Error(`The timeout of ${name} is neither first nor last.`)
-  return index < 0 ? 0 : index === 0 ? 1 : -1
+  return index > 0 && index === args.length - 1 ? -1 : index + 1
 }

@@ -42,6 +42,30 @@ const REFUSALS: readonly Refusal[] = [
     hint: 'Remove the line. Node.js chooses the ciphers, and NODE_OPTIONS=--tls-cipher-list=LIST limits them.',
   },
   {
+    names: ['tls-groups'],
+    when: (value, {tls}) => !!tls && value !== '',
+    text: 'kv would also accept key exchanges that this line excludes',
+    hint: 'Remove the line if that is acceptable.',
+  },
+  {
+    names: ['tls-expected-peer-name'],
+    when: (value, {tls}) => !!tls && value !== '',
+    text: 'kv would also accept nodes whose certificates have other names',
+    hint: 'Remove the line, and give the nodes a cluster secret.',
+  },
+  {
+    names: ['tls-alt-cert-file'],
+    when: (value, {tls}) => !!tls && value !== '',
+    text: 'kv has only one certificate',
+    hint: 'Remove the line if all clients accept the certificate of tls-cert-file.',
+  },
+  {
+    names: ['preload-file'],
+    when: (value) => value !== '',
+    text: 'kv would start without the data of this file',
+    hint: 'Remove the line, and give the file to --load at the first start.',
+  },
+  {
     names: ['tls-replication', 'tls-cluster'],
     when: (value, {tls}) => value === 'yes' && !tls?.isOnly,
     text: 'while a node accepts plain text from clients, it also accepts it from other nodes',

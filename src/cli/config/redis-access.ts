@@ -16,13 +16,13 @@ export function readAccess(values: FileValues): void {
     values.flags.delete('password-file')
     if (text !== '') values.password = {text, origin: source.origin}
   }
-  for (const directive of values.all('user')) {
+  for (const directive of [...values.all('role'), ...values.all('user')]) {
     const [name, ...words] = directive.args
-    if (name === undefined) throw configError(directive, 'user needs a name and rules')
+    if (name === undefined) throw configError(directive, `${directive.name} needs a name and rules`)
     const rules = words.map((word) => ruleOf(word, directive))
     if (name === DEFAULT_USER && isStock(rules, values.password?.text)) continue
     // Users are kept with one character for each byte.
-    const line = Buffer.from(['user', ruleOf(name, directive), ...rules].join(' ')).toString('latin1')
+    const line = Buffer.from([directive.name, ruleOf(name, directive), ...rules].join(' ')).toString('latin1')
     values.users.push({line, origin: directive.origin})
   }
 }

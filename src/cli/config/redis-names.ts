@@ -11,7 +11,7 @@ export const VALUE_OF: Readonly<Record<string, ReadonlyMap<string, string>>> = {
 export const COMBINED: readonly string[] = names(`
   port tls-port bind cluster-enabled cluster-announce-port tls-auth-clients-user
   dir appendonly appendfsync
-  requirepass user protected-mode enable-debug-command rename-command sentinel
+  requirepass user role protected-mode enable-debug-command rename-command sentinel
 `)
 
 /** Directives without an effect in kv that CONFIG SET does not know: of other versions of Redis, and of Valkey. */
@@ -31,6 +31,18 @@ export const OF_OTHER_VERSIONS: readonly string[] = names(`
   mptcp repl-mptcp prefetch-batch-max-size primaryauth primaryuser rdb-version-check
   rdma-bind rdma-completion-vector rdma-port rdma-rx-size slot-migration-max-failover-repl-bytes
   tls-auto-reload-interval unixsocketgroup
+  backup-sealed-ttl backupdirname bitmap-default-roaring cluster-bus-port-protected-mode io-threads-client-types
+  hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries
+  hash-rdb-load-min-template-entries hash-rdb-load-template-disassembly-threshold
+  off-cpu-tracking preload-file stream-stats tls-expected-peer-name tls-groups
+  cluster-replica-priority forkless-infrastructure-enabled forkless-policy maxclients-reserved maxmemory-scripts
+  hotkeys-sampling-percentage hotkeys-top-k hotkeys-window-seconds priority-preemptive-poll-interval-us priority-subnets
+  repl-compression repl-throttling-enabled tls-alt-cert-file tls-alt-key-file tls-alt-key-file-pass
+  client-default-resp cluster-ping-interval cluster-message-gossip-perc cluster-slot-migration-max-archived-tasks
+  cluster-slot-migration-sync-buffer-drain-timeout config-rewrite-source-aware lazyexpire-nested-arbitrary-keys
+  loading-process-events-interval-bytes lua-enable-deprecated-api lua-enable-insecure-api repl-compression-max-latency
+  req-res-logfile debug-context enable-debug-assert io-threads-always-active min-io-threads-avoid-copy-reply
+  min-string-size-avoid-copy-reply min-string-size-avoid-copy-reply-threaded
 `)
 
 /** Settings of modules: `module.name`, and those of the modules that come with Redis 8. */

@@ -31,7 +31,7 @@ export const CONTROL_ABORT = 'a'
 export const CONTROL_ASK_HOME = 'x'
 /** An error for the requests that wait for the branch's buckets. */
 export const CONTROL_REFUSE = 'y'
-/** `type`, then keys: sends NOTE_WAKE when one of them may have data. Without keys it ends that. */
+/** `type least`, then keys: sends NOTE_WAKE when one of them may have data. Without keys it ends that. */
 export const CONTROL_SLEEP = 'w'
 
 /** The flags of HOLD. These describe the calls that follow it. */

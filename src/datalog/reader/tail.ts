@@ -30,7 +30,8 @@ import {OP_CLEAR, OP_MAX, OP_NAMES, OP_PARTS, OP_RECEIPT} from '../../record/op.
 import {damaged} from '../groups.ts'
 import {NEVER} from '../rebuild/outline.ts'
 import {isReceipt} from '../../record/receipt.ts'
-import {decodeCatalog, isCatalogNote, withoutPasswords} from '../../record/catalog.ts'
+import {decodeCatalog, isCatalogNote} from '../../record/catalog.ts'
+import {withoutPasswords} from '../../record/user-changes.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {LoggedEntry, LogPlace, ReadOptions} from '../types.ts'
 

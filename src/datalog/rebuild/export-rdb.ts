@@ -195,7 +195,7 @@ class Export {
     const db = tag === NO_TAG ? 0 : databaseOfTag(this.#layout, tag)
     const name = key.subarray(hiddenBytes(tag, key))
     if (tag === NO_TAG && !this.#options.isOfCluster) this.#noteUntagged(name)
-    if (writer.earliestExpiry !== NO_EXPIRY && this.#dialect === null) this.#noteFieldExpiry(name, db)
+    if (writer.earliestExpiry !== NO_EXPIRY) this.#noteExpiry(name, db, writer.isSet)
     if (db !== this.#selected) {
       out.byte(rdb.OPCODE_SELECT)
       out.length((this.#selected = db))
@@ -244,8 +244,14 @@ class Export {
     )
   }
 
-  #noteFieldExpiry(name: Buffer, db: number): void {
+  #noteExpiry(name: Buffer, db: number, isSet: boolean): void {
+    if (this.#dialect === 'redis' || (this.#dialect === 'valkey' && !isSet)) return
     if (this.#options.fieldExpiry === 'drop') return void this.#result.droppedExpiries++
+    if (isSet) {
+      const hint = 'Add --field-expiry redis. With --field-expiry drop all read the file, and the members never expire.'
+      const text = `Members of the set ${keyInWords(name, db)} expire, which only Redis 8.12 or later can store.`
+      throw new HasFieldExpiry('E_UNSUPPORTED', text, hint)
+    }
     throw new HasFieldExpiry(
       'E_UNSUPPORTED',
       `Fields of the hash ${keyInWords(name, db)} expire, and no form of that is read by both Redis and Valkey.`,

@@ -27,6 +27,7 @@ import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../../record/log-pos
 import {damaged, GroupReader} from '../groups.ts'
 import {decodeCatalog, isCatalogNote, type RecordedCatalog} from '../../record/catalog.ts'
 import {TornEnd} from './transactions.ts'
+import {isUserChangesNote, withUserChanges} from '../../record/user-changes.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {Cuts} from './cuts.ts'
 import type {Group} from '../groups.ts'
@@ -77,10 +78,11 @@ export class LogOutline {
   lastTime = 0
   /** Unix ms at which the first snapshot was finished; NEVER: none was. */
   firstWholeTime = NEVER
-  /** Undefined: an older kv wrote the log, and there never were functions. */
-  catalog: RecordedCatalog | undefined
   readonly tornEnd = new TornEnd()
 
+  #catalog: RecordedCatalog | undefined
+  /** The notes of changed users that have followed `#catalog`. */
+  readonly #userChanges: {readonly body: Buffer; readonly segment: number; readonly offset: number}[] = []
   readonly #options: OutlineOptions
   readonly #reader = new GroupReader()
   /** Each bucket's position after the entries read so far. */
@@ -137,10 +139,24 @@ export class LogOutline {
         return this.#takeLines(entry)
       case LOG_NOTE:
         if (isCatalogNote(entry.kind, entry.body) && !this.#isLate(entry)) this.#takeCatalog(entry)
+        if (isUserChangesNote(entry.kind, entry.body) && !this.#isLate(entry))
+          this.#userChanges.push({body: Buffer.from(entry.body), segment: entry.segment, offset: entry.offset})
         return
       default:
         throw damaged(entry.segment, entry.offset, `there is no kind of entry ${entry.kind}`)
     }
+  }
+
+  /** Undefined: an older kv wrote the log, and there never were functions. Errors: E_LOG_DAMAGED. */
+  get catalog(): RecordedCatalog | undefined {
+    const notes = this.#userChanges.splice(0)
+    if (notes.length === 0 || this.#catalog === undefined) return this.#catalog
+    const changed = withUserChanges(
+      this.#catalog,
+      notes.map(({body}) => body),
+    )
+    if (changed === null) throw damaged(notes[0]!.segment, notes[0]!.offset, 'its users cannot be read')
+    return (this.#catalog = changed)
   }
 
   #takeCatalog(entry: LoggedEntry): void {
@@ -153,10 +169,11 @@ export class LogOutline {
       ({place, time}) => isAfter(entry, place) || entry.time >= time,
     )
     const {indexes = []} = catalog
-    const kept = this.catalog?.indexes?.filter(
+    const kept = this.#catalog?.indexes?.filter(
       (old) => isCut && !indexes.some(({name, tag}) => name === old.name && tag === old.tag),
     )
-    this.catalog = kept?.length ? {...catalog, indexes: [...indexes, ...kept]} : catalog
+    this.#userChanges.length = 0
+    this.#catalog = kept?.length ? {...catalog, indexes: [...indexes, ...kept]} : catalog
   }
 
   #takeRecords(entry: LoggedEntry, group: Group): void {

@@ -14,10 +14,10 @@ import {BLOCK_HEAD_BYTES, SEGMENT_FORMAT_WITH_PARTS} from '../segment/segment-fo
 import {SealBypass, readBypass, removeBypass, type Bypassed} from './seal-bypass.ts'
 import {LogUpkeep} from './log-upkeep.ts'
 import {WriteQueue} from './write-queue.ts'
-import {isCatalogNote} from '../../record/catalog.ts'
 import {bytesOf} from '../../record/frames/frame-rows.ts'
 import {withoutLargeReplies} from './large-replies.ts'
 import {LARGE_BODY_BYTES, LOG_NOTE, hasFrames} from '../../record/log-entry.ts'
+import {LatestCatalog} from './latest-catalog.ts'
 import type {LogPositions} from '../../record/log-position.ts'
 import type {LogWriterOptions} from './log-writer-options.ts'
 import type {SegmentTable} from '../segment/segment-table.ts'
@@ -68,8 +68,8 @@ export class FolderWriter implements LogWriter {
   #sealedNeededFrom = 0
   /** The next entry begins a segment. */
   #isRotating = false
-  /** The latest catalog note. Each segment begins with it, so that removing old segments does not lose it. */
-  #catalog: Buffer | null = null
+  /** Each segment begins with the catalog, so that removing old segments does not lose it. */
+  readonly #catalog = new LatestCatalog()
   readonly #upkeep: LogUpkeep
   /** The segment that is open on disk. It can lag behind `#number`. */
   readonly #segment: OpenSegment
@@ -210,7 +210,7 @@ export class FolderWriter implements LogWriter {
     assert(Number.isInteger(time) && time >= 0 && time <= TIME_MS_MAX, 'a time is in whole ms and has 48 bits')
     this.#time = Math.max(this.#time, time)
     if (this.#mustSeal(BLOCK_HEAD_BYTES + length)) this.#seal()
-    if (kind === LOG_NOTE && isCatalogNote(kind, rows[0]!)) this.#catalog = Buffer.from(rows[0]!)
+    if (kind === LOG_NOTE) this.#catalog.take(rows[0]!)
     this.#enqueue(kind, rows, ++this.#appended)
     return this.#appended
   }
@@ -256,8 +256,7 @@ export class FolderWriter implements LogWriter {
     if (this.#wantedFormat !== this.#table.format) return true
     if (this.#table.blocks === 0) return false
     if (this.#isRotating) return true
-    if (this.#offset + bytes > this.#segmentBytes + (this.#catalog?.length ?? 0) && !this.#delaysSeal(bytes))
-      return true
+    if (this.#offset + bytes > this.#segmentBytes + this.#catalog.headBytes && !this.#delaysSeal(bytes)) return true
     return this.#options.isDaily !== false && Math.floor(this.#time / DAY_MS) > Math.floor(this.#table.created / DAY_MS)
   }
 
@@ -300,7 +299,8 @@ export class FolderWriter implements LogWriter {
       bypass: this.#bypasses ? bypass : null,
       done: () => this.#beginUpkeep(neededFrom, time),
     })
-    if (this.#catalog !== null) this.#enqueue(LOG_NOTE, [this.#catalog], this.#appended)
+    const catalog = this.#catalog.asNote()
+    if (catalog !== null) this.#enqueue(LOG_NOTE, [catalog], this.#appended)
   }
 
   #beginUpkeep(neededFrom: number, now: number): void {

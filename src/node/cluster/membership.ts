@@ -33,11 +33,11 @@ import {requireOnlyWhile} from './duplicate-id-check.ts'
 import {OfflineUpgrade} from './offline-upgrade.ts'
 import {refillLost} from './refill-lost.ts'
 import {isAlone, unlessAdmitted, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
+import {SavedUsers} from './saved-users.ts'
 import type {PeerAddress} from '../../core/cluster/cluster-host.ts'
 import type {RaftState} from '../../core/cluster/consensus/types.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/execution/session/session.ts'
-import type {StoredUser} from '../../record/catalog.ts'
 import type {NodeAccess} from './ask-node.ts'
 import type {JournalPast} from '../journal/journal-folder.ts'
 import type {NodeLog} from '../log.ts'
@@ -83,7 +83,7 @@ export class Membership {
   readonly #factsKeeper: FactsKeeper
   #self: MemberInfo | null = null
   #peers: readonly PeerAddress[] = []
-  #savedUsers: readonly StoredUser[]
+  #savedUsers: SavedUsers
   #wasReady = false
   /** The reason why a peer rejected this node, or '' if none did. */
   #refusal = ''
@@ -115,7 +115,7 @@ export class Membership {
       castOut: (error) => this.#castOut(error),
     })
     this.#factsKeeper = new FactsKeeper(log)
-    this.#savedUsers = engine.users.stored
+    this.#savedUsers = new SavedUsers(engine.users.stored)
   }
 
   get #cluster(): Cluster | null {
@@ -352,7 +352,7 @@ export class Membership {
   tick(): void {
     const {disk} = this.#host
     // Save the facts when the disk works again, since saves failed meanwhile, and when the users have changed.
-    if (disk.look(this.stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
+    if (disk.look(this.stored.storage.trouble) || this.#savedUsers.areDue(this.#engine.users.stored))
       void this.saveFacts(false)
     if (this.isOut || !this.#cluster || this.#cluster.isGone) return
     if (!this.#cluster.isAdmitted) this.#search.tick().catch((error: Error) => disk.fail(error))
@@ -407,8 +407,14 @@ export class Membership {
     // While the cluster core is being constructed, its facts are the ones that are already on disk.
     if (!this.#cluster || this.isOut) return
     this.isOut = isLast
-    this.#savedUsers = this.#engine.users.stored
-    const facts = factsOf(this.#cluster.map, this.#self!, this.clusterId, isLast ? [] : this.#peers, this.#savedUsers)
+    this.#savedUsers = new SavedUsers(this.#engine.users.stored)
+    const facts = factsOf(
+      this.#cluster.map,
+      this.#self!,
+      this.clusterId,
+      isLast ? [] : this.#peers,
+      this.#savedUsers.users,
+    )
     await this.#factsKeeper.save(this.stored.storage, {
       ...facts,
       level: this.upgrade.level,

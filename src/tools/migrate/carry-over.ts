@@ -12,6 +12,7 @@ import {ownSetting} from './access-gains.ts'
 import {printable, type Source} from './source.ts'
 import {ownUsers, usersOf} from './users.ts'
 import {searchDefaults} from './indexes.ts'
+import {ROLE_PREFIX, isRole} from '../../base/user-names.ts'
 import type {Address} from '../../base/address.ts'
 import type {Target} from './target.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
@@ -40,12 +41,15 @@ export async function carryUsers(
       result.problems.push(LIMITED_DEFAULT)
       continue
     }
+    if (isRole({name}) && has && !isWithin(rulesOf({name, rules: has}), rulesOf({name, rules})))
+      result.problems.push(`kv's own ${printable(name)} allows more than the old server's, and is kept.`)
     if (name !== 'default' && has) {
       if (passwords.length > 0) result.kept.push(printable(name))
       continue
     }
     try {
-      await target.link.call(['ACL', 'SETUSER', name, ...(has ? passwords : rules)])
+      const naming = isRole({name}) ? ['SETROLE', name.slice(ROLE_PREFIX.length)] : ['SETUSER', name]
+      await target.link.call(['ACL', ...naming, ...(has ? passwords : rules)])
       if (!has) result.made.push(printable(name))
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error

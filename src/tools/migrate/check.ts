@@ -23,12 +23,14 @@ import {usersOf} from './users.ts'
 import {MODULES} from '../../base/modules.ts'
 import type {Target} from './target.ts'
 import {indexesOfSource} from './indexes.ts'
+import {unreadableKinds} from './sample-formats.ts'
+import {isRole} from '../../base/user-names.ts'
 
 /**
  * kv needs at least this share of the memory that Redis uses for the same keys. The follower measures the snapshot
  * before it loads it.
  */
-const LEAST_MEMORY_SHARE = 0.5
+const LEAST_MEMORY_SHARE = 0.2
 /** Memory use up to this size is ignored, because on a small server most of it is not keys. */
 const MEMORY_NOISE_BYTES = 4 * 1024 * 1024
 /** Servers, sentinels and operators send these; applications do not. */
@@ -88,7 +90,7 @@ export async function checkMigration(target: Target, source: Source): Promise<Ch
     ...{topology, masters, databases, buckets},
     removed: await removedCommands(source, master, masters[0]!.major),
     hasPsync: await allowsPsync(source, masters[0]!),
-    users: (await usersOf(source, master))?.map(({name}) => printable(name)) ?? null,
+    users: (await usersOf(source, master))?.filter((one) => !isRole(one)).map(({name}) => printable(name)) ?? null,
     modules: (isList(modules) ? modules : []).map((one) => printable(replyText(replyEntries(one)?.[0]?.[1]) ?? '')),
   }
   const findings = [
@@ -144,6 +146,8 @@ async function sourceFindings(
   const hint = 'Drop or redefine the index there, or give the login +ft._list and +ft.info.'
   for (const problem of (await indexesOfSource(source, shard.master, databases))?.problems ?? [])
     findings.push(blocker('index', new KvError('E_UNSUPPORTED', problem, hint)))
+  for (const problem of await unreadableKinds(source, masters[0]!))
+    findings.push(blocker('format', new KvError('E_UNSUPPORTED', problem, 'Delete or convert such keys there.')))
   // Valkey's scripting is a module. Its `bf` is not that of Redis, and hashes differently.
   const builtIn = product.startsWith('Valkey') ? ['lua', 'json', 'search'] : MODULES.map(({name}) => name)
   const foreign = modules.filter((name) => !builtIn.includes(name))

@@ -1,5 +1,6 @@
 /** The users of both sides of a migration, as ACL LIST gives them. */
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {roleKey} from '../../base/user-names.ts'
 import type {Address} from '../../base/address.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {Source} from './source.ts'
@@ -7,8 +8,8 @@ import type {Target} from './target.ts'
 
 function usersIn(reply: Reply): StoredUser[] {
   return (isList(reply) ? reply : []).map((line) => {
-    const [, name = '', ...rules] = replyText(line)!.match(/\(.*?\)(?= |$)|\S+/g) ?? []
-    return {name, rules}
+    const [kind, name = '', ...rules] = replyText(line)!.match(/\(.*?\)(?= |$)|\S+/g) ?? []
+    return {name: kind === 'role' ? roleKey(name) : name, rules}
   })
 }
 

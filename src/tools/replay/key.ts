@@ -48,7 +48,7 @@ export async function differenceOf(
 type Request = Parameters<ReplayTarget['call']>[0]
 
 function serverOf({facts}: ReplayTarget): ForeignServer {
-  return {hasFieldExpiry: facts.hasFieldExpiry, now: Date.now}
+  return {hasFieldExpiry: facts.hasFieldExpiry, hasMemberExpiry: facts.hasMemberExpiry, now: Date.now}
 }
 
 /** Runs a dialogue: sends its requests one at a time, and passes each reply back to it. */

@@ -34,6 +34,7 @@ export interface TargetFacts extends DatabaseLayout {
   readonly masters: number
   /** The target has HPEXPIREAT and related commands. */
   readonly hasFieldExpiry: boolean
+  readonly hasMemberExpiry: boolean
   /** The target has PEXPIRETIME. Otherwise PTTL is used, which is less exact. */
   readonly hasExpireTime: boolean
   /**
@@ -171,6 +172,7 @@ async function ask(client: Router): Promise<TargetFacts> {
     isCluster,
     masters: masters.length,
     hasFieldExpiry,
+    hasMemberExpiry: await hasCommand(client, ['SPEXPIRETIME', 'kv', 'MEMBERS', 1, 'm']),
     hasExpireTime,
     keys: sizes.reduce((sum, size) => sum + size, 0),
     ...(isCluster && product.startsWith('kv ') && (await layoutOf(client))),

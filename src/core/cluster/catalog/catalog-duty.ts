@@ -3,13 +3,14 @@
  * and finds out when the other nodes have applied an entry. That is needed because a client may call a script on any
  * node right after loading it, and Raft only confirms a majority.
  */
-import {LEVEL_OLDEST} from '../../../base/feature-level.ts'
+import {LEVEL_10, LEVEL_OLDEST} from '../../../base/feature-level.ts'
 import {NO_TAG_USERS} from '../../../base/keys/key-owner.ts'
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {encodeCatalog} from '../../../record/catalog.ts'
 import {recordedConfig, selectableDatabases} from './recorded-config.ts'
 import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../peer/message.ts'
 import {NO_NODE} from '../map/layout.ts'
+import {changesBetween, encodeUserChanges} from '../../../record/user-changes.ts'
 import type {Journal} from '../replication/journal.ts'
 import type {Recorder} from '../replication/recorder.ts'
 import type {RecordedCatalog} from '../../../record/catalog.ts'
@@ -29,6 +30,9 @@ interface CatalogOwner {
   readonly recorder: Recorder | null
   readonly journal: Journal | null
 }
+
+/** All of a catalog but its users. */
+const restOf = (catalog: RecordedCatalog): string => JSON.stringify({...catalog, users: 0, version: 0})
 
 export class CatalogDuty {
   readonly #c: CatalogOwner
@@ -113,7 +117,13 @@ export class CatalogDuty {
       version,
       config: recordedConfig(map, recorder ? undefined : this.#c.engine.databases.count),
     }
-    log.note(encodeCatalog(this.#logged))
+    const isOfUsers = last?.users && map.level >= LEVEL_10 && restOf(last) === restOf(this.#logged)
+    const changes = isOfUsers ? changesBetween(last.users, users) : null
+    log.note(
+      changes && changes.added.length < users.length
+        ? encodeUserChanges(changes, version)
+        : encodeCatalog(this.#logged),
+    )
   }
 
   #say(link: Link, type: number): void {

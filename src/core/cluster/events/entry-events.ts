@@ -108,8 +108,8 @@ function settingsChange(
 
 /** Returns the event of a `users` entry. The text names the users, but never their rules or passwords. */
 function usersChange({added, removed}: Extract<MapEntry, {type: 'users'}>, before: CatalogBefore): EventFacts | null {
-  const old = new Map(before.users.map((user) => [user.name, JSON.stringify(user)]))
   const names = new Set(added.map(({name}) => name))
+  const old = new Map(before.users.filter(({name}) => names.has(name)).map((user) => [user.name, JSON.stringify(user)]))
   const differing = added.filter((user) => old.get(user.name) !== JSON.stringify(user)).map(({name}) => name)
   const groups = {
     created: differing.filter((name) => !old.has(name) && name !== DEFAULT_USER),

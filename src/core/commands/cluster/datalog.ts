@@ -8,7 +8,7 @@
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {requireAllKeys} from '../../execution/admission/guard.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import {withoutPasswords} from '../../../record/catalog.ts'
+import {withoutPasswords} from '../../../record/user-changes.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 import type {LogPage} from '../../execution/host.ts'

@@ -1,7 +1,7 @@
 /** Picks random fields of a hash, each with nearly the same probability. Expired fields are deleted, not returned. */
 import {Change} from '../../../record/codec.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
-import {expireField} from '../../storage/types/hash/field-expiry.ts'
+import {expirePart} from '../../storage/types/part-expiry.ts'
 import type {Context} from '../../execution/context.ts'
 import type {DataPort} from '../../execution/ports.ts'
 import type {PartVisitor} from '../../storage/types/type.ts'
@@ -40,7 +40,7 @@ export class FieldPicker {
         return true
       }
       const dead = Buffer.from(field.part.subarray(field.partOff, field.partOff + field.partLen))
-      hash = expireField(effects, effects.keyspace.types.hashes, this.#bucket, hash, dead, 0, dead.length)
+      hash = expirePart(effects, effects.keyspace.types.hashes, this.#bucket, hash, dead, 0, dead.length)
     }
     return false
   }

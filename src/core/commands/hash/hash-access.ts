@@ -9,7 +9,7 @@ import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {OP_MAP_SET, OP_PARTS, PARTS_OF_HASH} from '../../../record/op.ts'
 import {MORE, PAIRS_BYTES_MAX} from '../../../record/pairs.ts'
 import {NO_EXPIRY, TYPE_HASH, typeOf} from '../../storage/keyspace/node.ts'
-import {deleteField as removeField, expireField} from '../../storage/types/hash/field-expiry.ts'
+import {deletePart, expirePart} from '../../storage/types/part-expiry.ts'
 import type {Context} from '../../execution/context.ts'
 
 const pairs = Buffer.alloc(PAIRS_BYTES_MAX)
@@ -41,7 +41,7 @@ export function findField(c: Context, i: number): boolean {
   const {buf, off, len} = c.request
   if (c.node === 0 || !c.types.hashes.get(c.node, buf, off[i]!, len[i]!)) return false
   if (c.types.hashes.expireAt > c.expiredAt) return true
-  c.node = expireField(c.effects, c.types.hashes, c.bucket, c.node, buf, off[i]!, len[i]!)
+  c.node = expirePart(c.effects, c.types.hashes, c.bucket, c.node, buf, off[i]!, len[i]!)
   return false
 }
 
@@ -92,7 +92,7 @@ export function makeHash(c: Context): boolean {
 /** Deletes the field that is argument `i`, which must be there. */
 export function deleteField(c: Context, i: number): void {
   const {buf, off, len} = c.request
-  c.node = removeField(c.effects, c.types.hashes, c.bucket, c.node, buf, off[i]!, len[i]!)
+  c.node = deletePart(c.effects, c.types.hashes, c.bucket, c.node, buf, off[i]!, len[i]!)
 }
 
 /** Sends the `hdel` notification, and `del` if the hash is now gone. */

@@ -7,7 +7,8 @@ import {ERR_SYNTAX} from '../../execution/context.ts'
 import {expiryUnit} from '../generic/expire-time.ts'
 import {EVENT_HASH} from '../../storage/changes/events.ts'
 import {areNamesTooLong, deleteField, findField, notifyDeleted, openHash, replyField, setField} from './hash-access.ts'
-import {ERR_FIELD_COUNT, countedFields, fieldExpireTime, notifyExpiry, setFieldExpiry} from './hash-expire.ts'
+import {ERR_FIELD_COUNT, countedFields, notifyExpiry, setFieldExpiry} from './hash-expire.ts'
+import {partExpireTime} from '../shared/part-times.ts'
 import type {Context} from '../../execution/context.ts'
 
 const KEEP = 0
@@ -21,7 +22,7 @@ export function hgetex(c: Context): void {
   let at = NO_EXPIRY
   if (unit !== null) {
     change = SET
-    at = fieldExpireTime(c, 3, unit.unitMs, unit.isAbsolute ? 0 : c.now)
+    at = partExpireTime(c, 3, unit.unitMs, unit.isAbsolute ? 0 : c.now)
     if (Number.isNaN(at)) return
   } else if (c.is(2, 'PERSIST')) change = PERSIST
   const first = countedFields(c, change === SET ? 4 : change === PERSIST ? 3 : 2, ERR_FIELD_COUNT)
@@ -122,7 +123,7 @@ function setOptions(c: Context): SetOptions | null {
       options.keepsTime = unit === null
       if (unit === null) continue
       if (++i >= c.argc) return refuse(c, 'ERR missing expire time')
-      options.at = fieldExpireTime(c, i, unit.unitMs, unit.isAbsolute ? 0 : c.now)
+      options.at = partExpireTime(c, i, unit.unitMs, unit.isAbsolute ? 0 : c.now)
       if (Number.isNaN(options.at)) return null
     } else if (c.is(i, 'FXX') || c.is(i, 'FNX')) {
       if (options.mustExist || options.mustBeNew)

@@ -1,10 +1,17 @@
 /**
- * Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and related commands, as in Redis 7.4 and 8. The reply has one number
- * per field: -2 no such field, -1 it does not expire, 0 the condition was not met, 1 done, 2 deleted because the time
- * is past.
+ * Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and related commands, as in Redis 7.4 and 8.
  */
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
-import {ERR_NOT_INTEGER} from '../../execution/context.ts'
+import {
+  CHANGED,
+  DELETED,
+  NO_PART,
+  NO_TIME,
+  UNMET,
+  isCondition,
+  isConditionMet,
+  partExpireTime,
+} from '../shared/part-times.ts'
 import {EVENT_HASH} from '../../storage/changes/events.ts'
 import {deleteField, findField, notifyDeleted, openHash, openHashToRead} from './hash-access.ts'
 import {OP_FIELD_EXPIRE_AT, OP_FIELD_PERSIST} from '../../../record/op.ts'
@@ -13,31 +20,6 @@ import type {Context} from '../../execution/context.ts'
 export const ERR_FIELDS = 'ERR Mandatory argument FIELDS is missing or not at the right position'
 export const ERR_FIELD_COUNT = 'ERR Number of fields must be a positive integer'
 export const ERR_FIELD_MATCH = 'ERR The `numfields` parameter must match the number of arguments'
-
-/** Redis keeps the expiry of a field in 46 bits. */
-const FIELD_EXPIRE_AT_MAX_MS = 2 ** 46 - 1
-
-const NO_FIELD = -2
-const NO_TIME = -1
-const UNMET = 0
-const CHANGED = 1
-const DELETED = 2
-
-/**
- * Parses argument `i` as a field expiry in Unix ms. Writes the error and returns NaN if it is invalid. `base` is 0 for
- * an absolute time, and now for a relative one.
- */
-export function fieldExpireTime(c: Context, i: number, unitMs: number, base: number): number {
-  const value = c.int64(i)
-  if (value === null) c.fail(ERR_NOT_INTEGER)
-  else if (value < 0n) c.fail('ERR invalid expire time, must be >= 0')
-  else {
-    const at = Number(value) * unitMs + base
-    if (at <= FIELD_EXPIRE_AT_MAX_MS) return at
-    c.fail(`ERR invalid expire time in '${c.command.fullName}' command`)
-  }
-  return Number.NaN
-}
 
 /**
  * Reads `FIELDS n field...` at argument `i`, to the end; returns the first field's argument, or -1 if an error was
@@ -58,9 +40,9 @@ export function countedFields(c: Context, i: number, countError: string): number
 
 function expireFields(c: Context, unitMs: number, isAbsolute: boolean): void {
   if (!openHash(c)) return
-  const at = fieldExpireTime(c, 2, unitMs, isAbsolute ? 0 : c.now)
+  const at = partExpireTime(c, 2, unitMs, isAbsolute ? 0 : c.now)
   if (Number.isNaN(at)) return
-  const hasCondition = c.is(3, 'NX') || c.is(3, 'XX') || c.is(3, 'GT') || c.is(3, 'LT')
+  const hasCondition = isCondition(c, 3)
   const first = countedFields(c, hasCondition ? 4 : 3, 'ERR Parameter `numFields` should be greater than 0')
   if (first < 0) return
   c.out.array(c.argc - first)
@@ -76,16 +58,9 @@ function expireFields(c: Context, unitMs: number, isAbsolute: boolean): void {
 }
 
 function expireField(c: Context, i: number, at: number, hasCondition: boolean): number {
-  if (!findField(c, i)) return NO_FIELD
-  if (hasCondition && !isConditionMet(c, c.types.hashes.expireAt, at)) return UNMET
+  if (!findField(c, i)) return NO_PART
+  if (hasCondition && !isConditionMet(c, 3, c.types.hashes.expireAt, at)) return UNMET
   return setFieldExpiry(c, i, at)
-}
-
-/** A field that does not expire counts as one that expires last. The condition is argument 3. */
-function isConditionMet(c: Context, was: number, at: number): boolean {
-  if (c.is(3, 'NX')) return was === NO_EXPIRY
-  if (c.is(3, 'XX')) return was !== NO_EXPIRY
-  return c.is(3, 'GT') ? at > was : at < was
 }
 
 /** Sets the expiry of the existing field in argument `i` (NO_EXPIRY: never). A time in the past deletes the field. */
@@ -115,7 +90,7 @@ function showExpiries(c: Context, show: (at: number) => number): void {
   if (first < 0) return
   c.out.array(c.argc - first)
   for (let i = first; i < c.argc; i++) {
-    if (!findField(c, i)) c.out.integer(NO_FIELD)
+    if (!findField(c, i)) c.out.integer(NO_PART)
     else c.out.integer(c.types.hashes.expireAt === NO_EXPIRY ? NO_TIME : show(c.types.hashes.expireAt))
   }
 }
@@ -137,7 +112,7 @@ export function hpersist(c: Context): void {
 }
 
 function persistField(c: Context, i: number): number {
-  if (!findField(c, i)) return NO_FIELD
+  if (!findField(c, i)) return NO_PART
   return c.types.hashes.expireAt === NO_EXPIRY ? NO_TIME : setFieldExpiry(c, i, NO_EXPIRY)
 }
 

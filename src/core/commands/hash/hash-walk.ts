@@ -3,7 +3,7 @@ import {openHashToRead} from './hash-access.ts'
 import {scanValue} from '../shared/scan-value.ts'
 import {startFields} from './jobs-hash.ts'
 import {Change} from '../../../record/codec.ts'
-import {expireHash} from '../../storage/types/hash/field-expiry.ts'
+import {expireAllParts} from '../../storage/types/part-expiry.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
 import type {FieldWriter} from './jobs-hash.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -52,7 +52,7 @@ function fieldWriter(what: number): FieldWriter {
 
 /** Deletes a hash whose fields have all expired. */
 export function dropExpired(c: Context): void {
-  expireHash(c.effects, c.types.hashes, c.bucket, c.node)
+  expireAllParts(c.effects, c.types.hashes, c.bucket, c.node)
   c.node = 0
 }
 

@@ -1,5 +1,5 @@
 /** Jobs that read a large hash: they return all its fields, some of them, or random ones with repeats. */
-import {expireHash} from '../../storage/types/hash/field-expiry.ts'
+import {expireAllParts} from '../../storage/types/part-expiry.ts'
 import {tableOf} from '../../storage/keyspace/node.ts'
 import {startSteps} from '../../execution/running/generator-job.ts'
 import {costOfPart, walkTable} from '../shared/walk-parts.ts'
@@ -62,7 +62,7 @@ function* giveFields(job: JobContext, hash: LargeHash, {wanted, write, head}: Fi
     write(out, field)
     long.flush()
   })
-  if (!hasLive) expireHash(effects, hashes, bucket, keyspace.dict.owner(table))
+  if (!hasLive) expireAllParts(effects, hashes, bucket, keyspace.dict.owner(table))
   return (start) => head(start, given)
 }
 

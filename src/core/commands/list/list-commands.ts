@@ -13,6 +13,7 @@ import {blmove, blmpop, blpop, brpop, brpoplpush, lmove, lmpop, rpoplpush} from 
 import {linsert, lpos, lrem} from './list-search.ts'
 import {startRange} from './jobs-range.ts'
 import {LIST_SPECS} from './list-specs.ts'
+import {blmovem, lmovem} from './move-many.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -159,6 +160,8 @@ export const LIST_COMMANDS: readonly CommandSpec[] = withHandlers(LIST_SPECS, {
   lmpop,
   blpop,
   brpop,
+  lmovem,
+  blmovem,
   blmove,
   brpoplpush,
   blmpop,

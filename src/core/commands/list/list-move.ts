@@ -15,7 +15,7 @@ import type {Context} from '../../execution/context.ts'
 const DIRECT_MAX = 1000
 
 /** True if argument `i` says LEFT, false for RIGHT; null if the error is written. */
-function isLeftEnd(c: Context, i: number): boolean | null {
+export function isLeftEnd(c: Context, i: number): boolean | null {
   if (c.is(i, 'LEFT')) return true
   if (c.is(i, 'RIGHT')) return false
   c.fail(ERR_SYNTAX)

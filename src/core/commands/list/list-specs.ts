@@ -1,5 +1,6 @@
 /** The specs of the commands on lists. The handlers are in list-commands.ts and its neighbours. */
 import {
+  block,
   COUNT,
   countedKeys,
   GROW,
@@ -50,6 +51,13 @@ const SEARCHED = 'O(N) where N is the number of elements that are looked at.'
 
 /** All arguments but the last are keys. */
 const ALL_BUT_LAST = keyRange(1, -2, ...TAKE)
+const AMOUNT = optional(
+  block(
+    'how-many',
+    oneOf('selector', integer('count', 'COUNT'), integer('exactly', 'EXACTLY')),
+    oneOf('ordering', 'OBO', 'BULK'),
+  ),
+)
 const FROM_AND_TO = twoKeys(TAKE, INSERT)
 
 const END_SPECS: readonly CommandSpec[] = [
@@ -163,6 +171,16 @@ const WAIT_SPECS: readonly CommandSpec[] = [
   keyed('blmove', 6, WAIT_GROW, FROM_AND_TO, '6.2.0', {
     summary: 'As LMOVE, but blocks until there is an element.',
     args: [SOURCE, DESTINATION, end('wherefrom'), end('whereto'), TIMEOUT],
+  }),
+  keyed('lmovem', -5, GROW, FROM_AND_TO, '8.10.0', {
+    summary: 'Moves several elements from one list to another.',
+    complexity: RETURNED,
+    args: [SOURCE, DESTINATION, end('wherefrom'), end('whereto'), AMOUNT],
+  }),
+  keyed('blmovem', -6, WAIT_GROW, FROM_AND_TO, '8.10.0', {
+    summary: 'As LMOVEM, but blocks until there are enough elements.',
+    complexity: RETURNED,
+    args: [SOURCE, DESTINATION, end('wherefrom'), end('whereto'), TIMEOUT, AMOUNT],
   }),
   keyed('brpoplpush', 4, WAIT_GROW, FROM_AND_TO, '2.2.0', {
     summary: 'As RPOPLPUSH, but blocks until there is an element; the old form of BLMOVE.',

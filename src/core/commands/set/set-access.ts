@@ -6,8 +6,9 @@ import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {NO_EXPIRY, TYPE_SET, typeOf} from '../../storage/keyspace/node.ts'
-import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
-import {PART_OF_SET} from '../../storage/types/set/set-part.ts'
+import {OP_PART_SET} from '../../../record/op.ts'
+import {deletePart, expirePart} from '../../storage/types/part-expiry.ts'
+import {readMember} from '../../storage/types/set/set-part.ts'
 import type {Context} from '../../execution/context.ts'
 
 /** True if the node is a set, or 0; else the error is written. */
@@ -32,42 +33,38 @@ export function openSetToRead(c: Context): boolean {
   return isSetOrNone(c, c.node)
 }
 
-/** True if argument `i` is a member of the set that is open. */
+/**
+ * True if argument `i` is a member of the set that is open. `c.types.sets.expireAt` is then its expiry. A member that
+ * has expired is deleted.
+ */
 export function hasMember(c: Context, i: number): boolean {
   const {buf, off, len} = c.request
-  return c.node !== 0 && c.types.sets.has(c.node, buf, off[i]!, len[i]!)
+  const {sets} = c.types
+  if (c.node === 0 || !sets.has(c.node, buf, off[i]!, len[i]!)) return false
+  if (sets.expireAt > c.expiredAt) return true
+  c.node = expirePart(c.effects, sets, c.bucket, c.node, buf, off[i]!, len[i]!)
+  // The member is still there if this node may not delete it.
+  sets.expireAt = 0
+  return false
 }
 
-/**
- * Adds argument `i` to the set in argument `key`, which must be the key that was looked up last. `hasMember` must just
- * have returned false for it.
- */
+/** Like `setMember`, for a member that never expires. `hasMember` must just have returned false for it. */
 export function addMember(c: Context, key: number, i: number): void {
+  c.types.sets.isNew = c.types.sets.expireAt !== 0
+  setMember(c, key, i, NO_EXPIRY)
+}
+
+/** Puts argument `i` with this expiry into the set in argument `key`, which must be the key that was looked up last. */
+export function setMember(c: Context, key: number, i: number, at: number): void {
   const {buf, off, len} = c.request
   const change = c.changeOf(key, c.node, OP_PART_SET)
-  change.type = PART_OF_SET
-  change.setPart(buf, off[i]!, len[i]!)
-  change.setValue(buf, 0, 0)
-  change.at = NO_EXPIRY
-  c.types.sets.isNew = true
+  readMember(change, buf, off[i]!, len[i]!, at)
   c.node = c.effects.apply(change)
 }
 
 /** Removes a member of the open set, and deletes the set if that was the last one. */
 export function removeMember(c: Context, member: Buffer, from: number, length: number): void {
-  const {effects, keyspace, bucket, node} = c
-  if (c.types.sets.count(node) === 1) {
-    effects.delete(bucket, node)
-    c.node = 0
-    return
-  }
-  const change = effects.own
-  keyspace.aim(change, bucket, node)
-  change.op = OP_PART_DELETE
-  change.type = PART_OF_SET
-  change.setPart(member, from, length)
-  c.node = effects.apply(change)
-  change.letGo()
+  c.node = deletePart(c.effects, c.types.sets, c.bucket, c.node, member, from, length)
 }
 
 /** Sends the `del` notification if the set is now gone. */

@@ -65,7 +65,7 @@ function openSources(c: Context, first: number, last: number): Source[] | null {
 function give(c: Context, how: number): void {
   const sources = openSources(c, 1, c.argc - 1)
   if (sources === null) return
-  const sets = new CombinedSets(c.keyspace, c.bucket, how, sources, null)
+  const sets = new CombinedSets(c, how, sources, null)
   if (sets.cost > DIRECT_COST_MAX) return startSteps(c, {isReadOnly: !sets.isKeeping}, (job) => giveMany(job, sets))
   const found: Buffer[] = []
   sets.step(Infinity, ({part, partOff, partLen}) => found.push(part.subarray(partOff, partOff + partLen)))
@@ -108,7 +108,7 @@ function store(c: Context, how: number, event: string): void {
   const sources = openSources(c, 2, c.argc - 1)
   if (sources === null) return
   const key = new LockedKey(c, 1)
-  const sets = new CombinedSets(c.keyspace, c.bucket, how, sources, key.change)
+  const sets = new CombinedSets(c, how, sources, key.change)
   startSteps(c, {isReadOnly: false}, (job) => storeFound(job, key, sets, event))
 }
 
@@ -137,22 +137,28 @@ function* storeFound(job: JobContext, key: LockedKey, sets: CombinedSets, event:
   return (out) => out.integer(count)
 }
 
-export function sintercard(c: Context): void {
+export const sintercard = (c: Context): void => countOnly(c, INTERSECTION)
+export const sunioncard = (c: Context): void => countOnly(c, UNION)
+export const sdiffcard = (c: Context): void => countOnly(c, DIFFERENCE)
+
+/** SUNIONCARD counts exactly, even with APPROX. */
+function countOnly(c: Context, how: number): void {
   const keys = c.int64(1)
   if (keys === null || keys < 1n) return c.fail('ERR numkeys should be greater than 0')
   if (keys > c.argc - 2) return c.fail("ERR Number of keys can't be greater than number of args")
   const last = 1 + Number(keys)
   let limit = 0
-  for (let i = last + 1; i < c.argc; i += 2) {
+  for (let i = last + 1; i < c.argc; i++) {
+    if (how === UNION && c.is(i, 'APPROX')) continue
     if (!c.is(i, 'LIMIT') || i + 1 >= c.argc) return c.fail(ERR_SYNTAX)
-    const wanted = c.int64(i + 1)
+    const wanted = c.int64(++i)
     if (wanted === null || wanted < 0n) return c.fail("ERR LIMIT can't be negative")
     limit = Number(wanted)
   }
   const sources = openSources(c, 2, last)
   if (sources === null) return
-  const sets = new CombinedSets(c.keyspace, c.bucket, INTERSECTION, sources, null)
-  startSteps(c, {isReadOnly: true}, (job) => countMembers(job, sets, limit))
+  const sets = new CombinedSets(c, how, sources, null)
+  startSteps(c, {isReadOnly: !sets.isKeeping}, (job) => countMembers(job, sets, limit))
 }
 
 /** A `limit` of 0 means no limit. */
@@ -161,6 +167,10 @@ function* countMembers(job: JobContext, sets: CombinedSets, limit: number): Step
   const countOne = (): void => {
     if (++count === limit) sets.stop()
   }
-  while (!sets.isDone) yield sets.step(job.left, countOne)
+  try {
+    while (!sets.isDone) yield sets.step(job.left, countOne)
+  } finally {
+    sets.drop()
+  }
   return (out) => out.integer(count)
 }

@@ -15,10 +15,24 @@ import {
   openSet,
   openSetToRead,
   removeMember,
+  setMember,
 } from './set-access.ts'
-import {sdiff, sdiffstore, sinter, sintercard, sinterstore, sunion, sunionstore} from './set-combine.ts'
+import {givesLiveMembers} from './live-members.ts'
+import {EXPIRY_HANDLERS} from './set-expire.ts'
+import {
+  sdiff,
+  sdiffcard,
+  sdiffstore,
+  sinter,
+  sintercard,
+  sinterstore,
+  sunion,
+  sunioncard,
+  sunionstore,
+} from './set-combine.ts'
 import {giveAll, spop, srandmember} from './set-random.ts'
 import {SET_SPECS} from './set-specs.ts'
+import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -72,7 +86,7 @@ function scard(c: Context): void {
 function smembers(c: Context): void {
   if (!openSetToRead(c)) return
   if (c.node === 0) c.out.set(0)
-  else giveAll(c, true, false)
+  else if (!givesLiveMembers(c, {count: Infinity, reply: 'set'})) giveAll(c, true, false)
 }
 
 function smove(c: Context): void {
@@ -85,15 +99,16 @@ function smove(c: Context): void {
   const isThere = hasMember(c, 3)
   if (!isThere || source === target) return c.out.integer(isThere ? 1 : 0)
   const {buf, off, len} = c.request
+  const at = c.types.sets.expireAt
   c.effects.beginGroup()
   removeMember(c, buf, off[3]!, len[3]!)
   c.notify(EVENT_SET, 'srem')
   notifyGone(c)
   c.node = c.lookup(2)
-  if (!hasMember(c, 3)) {
-    addMember(c, 2, 3)
-    c.notify(EVENT_SET, 'sadd', 2)
-  }
+  const was = hasMember(c, 3) ? c.types.sets.expireAt : null
+  if (was !== at) setMember(c, 2, 3, at)
+  if (was === null) c.notify(EVENT_SET, 'sadd', 2)
+  if (at !== NO_EXPIRY || (was ?? at) !== at) c.notify(EVENT_SET, at === NO_EXPIRY ? 'spersist' : 'sexpire', 2)
   c.effects.endGroup()
   c.out.integer(1)
 }
@@ -120,4 +135,7 @@ export const SET_COMMANDS: readonly CommandSpec[] = withHandlers(SET_SPECS, {
   sinterstore,
   sdiffstore,
   sintercard,
+  sunioncard,
+  sdiffcard,
+  ...EXPIRY_HANDLERS,
 })

@@ -13,6 +13,7 @@ import {EVENT_SET} from '../../storage/changes/events.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
 import {startMembers, startPicks, startPops} from './jobs-set.ts'
 import {notifyGone, openSet, openSetToRead, removeMember} from './set-access.ts'
+import {givesLiveMembers} from './live-members.ts'
 import type {Context} from '../../execution/context.ts'
 
 const ERR_RANGE = 'ERR value is out of range'
@@ -47,6 +48,7 @@ export function spop(c: Context): void {
   const wanted = c.argc === 2 ? 1 : c.index(2)
   if (Number.isNaN(wanted) || wanted < 0) return c.fail(`${ERR_RANGE}, must be positive`)
   if (!openSet(c)) return
+  if (wanted > 0 && givesLiveMembers(c, {count: wanted, reply: c.argc === 2 ? 'one' : 'set', isTaken: true})) return
   const {out} = c
   if (c.argc === 2) {
     if (c.node === 0) return out.null()
@@ -88,13 +90,14 @@ export function srandmember(c: Context): void {
   if (!openSetToRead(c)) return
   if (c.node === 0 || wanted === 0n) return c.out.array(0)
   if (wanted < -REPEATED_MAX) return c.fail(ERR_RANGE)
+  if (givesLiveMembers(c, {count: Math.abs(Number(wanted)), reply: 'array', mayRepeat: wanted < 0n})) return
   if (wanted < 0n) return giveRepeated(c, -Number(wanted))
   if (wanted >= c.types.sets.count(c.node)) giveAll(c, false, false)
   else giveDifferent(c, Number(wanted))
 }
 
 function giveOne(c: Context): void {
-  if (!openSetToRead(c)) return
+  if (!openSetToRead(c) || givesLiveMembers(c, {count: 1, reply: 'one'})) return
   if (c.node === 0) return c.out.null()
   const member = c.effects.change
   c.types.sets.readRandom(c.node, () => c.engine.chance(), member)

@@ -1,8 +1,12 @@
 /** The specs of the commands on sets. The handlers are in set-commands.ts and its neighbours. */
 import {
+  after,
   allKeys,
+  block,
   COUNT,
   countedKeys,
+  EXPIRATION_KEEP,
+  EXPIRE_CONDITION,
   GROW,
   GROW_FAST,
   integer,
@@ -14,6 +18,7 @@ import {
   MEMBER,
   NUMKEYS,
   oneKey,
+  oneOf,
   optional,
   RANDOM,
   READ,
@@ -21,10 +26,12 @@ import {
   READS_KEY,
   specsOf,
   twoKeys,
+  unixTime,
   UNORDERED,
+  UPDATES_KEY,
   WRITE_FAST,
 } from '../shared/spec-builders.ts'
-import type {CommandSpec, KeySpec} from '../../execution/command/command.ts'
+import type {ArgumentSpec, CommandSpec, KeySpec} from '../../execution/command/command.ts'
 
 const MEMBERS = many(MEMBER)
 const BARE_COUNT = optional(integer('count'))
@@ -130,6 +137,49 @@ const SEVERAL_SPECS: readonly CommandSpec[] = [
     complexity: SMALLEST,
     args: [NUMKEYS, KEYS, optional(integer('limit', 'LIMIT'))],
   }),
+  keyed('sunioncard', -3, ['readonly', 'movablekeys'], countedKeys(1, 'RO', 'access'), '8.10.0', {
+    summary: 'Counts what is in any of the sets, up to a limit.',
+    complexity: ALL_SETS,
+    args: [NUMKEYS, KEYS, optional('APPROX'), optional(integer('limit', 'LIMIT'))],
+  }),
+  keyed('sdiffcard', -3, ['readonly', 'movablekeys'], countedKeys(1, 'RO', 'access'), '8.10.0', {
+    summary: 'Counts what is in the first set and in no other, up to a limit.',
+    complexity: ALL_SETS,
+    args: [NUMKEYS, KEYS, optional(integer('limit', 'LIMIT'))],
+  }),
 ]
 
-export const SET_SPECS: readonly CommandSpec[] = [...SINGLE_SPECS, ...SEVERAL_SPECS]
+const COUNTED_MEMBERS = after('MEMBERS', block('members', integer('nummembers'), MEMBERS))
+
+function expireSpec(name: string, time: ArgumentSpec, summary: string): CommandSpec {
+  const args = [KEY, time, EXPIRE_CONDITION, COUNTED_MEMBERS]
+  return keyed(name, -6, WRITE_FAST, UPDATES_KEY, '8.12.0', {summary, complexity: EACH_MEMBER, args})
+}
+
+function timeSpec(name: string, summary: string, tips: readonly string[] = []): CommandSpec {
+  const details = {summary, complexity: EACH_MEMBER, tips, args: [KEY, COUNTED_MEMBERS]}
+  return keyed(name, -5, READ_FAST, READS_KEY, '8.12.0', details)
+}
+
+const EXPIRY_SPECS: readonly CommandSpec[] = [
+  keyed('saddex', -5, GROW_FAST, UPDATES_KEY, '8.12.0', {
+    summary: 'Adds members to a set, and sets when they expire.',
+    complexity: EACH_MEMBER,
+    args: [KEY, optional(oneOf('condition', 'MNX', 'MXX')), EXPIRATION_KEEP, COUNTED_MEMBERS],
+  }),
+  expireSpec('sexpire', integer('seconds'), 'Lets members expire after some seconds.'),
+  expireSpec('spexpire', integer('milliseconds'), 'Lets members expire after some milliseconds.'),
+  expireSpec('sexpireat', unixTime('unix-time-seconds'), 'Lets members expire at a time in seconds.'),
+  expireSpec('spexpireat', unixTime('unix-time-milliseconds'), 'Lets members expire at a time in milliseconds.'),
+  keyed('spersist', -5, WRITE_FAST, UPDATES_KEY, '8.12.0', {
+    summary: 'Removes the expiry of members.',
+    complexity: EACH_MEMBER,
+    args: [KEY, COUNTED_MEMBERS],
+  }),
+  timeSpec('sttl', 'Returns the seconds until members expire.', RANDOM),
+  timeSpec('spttl', 'Returns the milliseconds until members expire.', RANDOM),
+  timeSpec('sexpiretime', 'Returns when members expire, in seconds.'),
+  timeSpec('spexpiretime', 'Returns when members expire, in milliseconds.'),
+]
+
+export const SET_SPECS: readonly CommandSpec[] = [...SINGLE_SPECS, ...SEVERAL_SPECS, ...EXPIRY_SPECS]

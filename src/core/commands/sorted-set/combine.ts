@@ -61,6 +61,7 @@ export class CombinedMembers {
   #isDone = false
   readonly #keyspace: Keyspace
   readonly #combination: Combination
+  readonly #expiredAt: number
   /** Sorted by size, the smallest first, except for a difference. */
   readonly #inputs: readonly Input[]
   /** A difference that copies the first key, then deletes the members of the others. */
@@ -80,6 +81,7 @@ export class CombinedMembers {
   constructor(c: Context, combination: Combination) {
     this.#keyspace = c.keyspace
     this.#combination = combination
+    this.#expiredAt = c.expiredAt
     const {operation, first, count: keys, weights} = combination
     const inputs: Input[] = []
     for (let i = 0; i < keys; i++) {
@@ -145,9 +147,9 @@ export class CombinedMembers {
       types.sortedSets.walk(node, this.#cursor, portion, 1, visit)
       this.#cursor = (this.#cursor + portion) % input.count
     } else
-      this.#cursor = types.scan(node, this.#cursor, PORTION, ({part, partOff, partLen}) =>
-        visit(part, partOff, partLen, 1),
-      )
+      this.#cursor = types.scan(node, this.#cursor, PORTION, ({part, partOff, partLen, at}) => {
+        if (at > this.#expiredAt) visit(part, partOff, partLen, 1)
+      })
   }
 
   /**
@@ -206,7 +208,7 @@ export class CombinedMembers {
     const member = this.#member
     member.setPart(this.#names, from, length)
     if (!this.#keyspace.types.of(node).read(node, member)) return Number.NaN
-    return this.#isScored(node) ? scoreIn(member) : 1
+    return this.#isScored(node) ? scoreIn(member) : member.at > this.#expiredAt ? 1 : Number.NaN
   }
 
   #isScored(node: number): boolean {

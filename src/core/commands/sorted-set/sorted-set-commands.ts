@@ -8,6 +8,7 @@ import {zrandmember} from './zrandmember.ts'
 import {zrange, zrangebylex, zrangebyscore, zrangestore, zrevrange, zrevrangebylex, zrevrangebyscore} from './zrange.ts'
 import {zcard, zcount, zlexcount, zmscore, zrank, zrevrank, zscan, zscore} from './zread.ts'
 import {zrem, zremrangebylex, zremrangebyrank, zremrangebyscore} from './zremove.ts'
+import {bzmove, zmove, zmovemember} from './zmove.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 
 export const SORTED_SET_COMMANDS: readonly CommandSpec[] = withHandlers(SORTED_SET_SPECS, {
@@ -37,6 +38,9 @@ export const SORTED_SET_COMMANDS: readonly CommandSpec[] = withHandlers(SORTED_S
   bzpopmin,
   bzpopmax,
   bzmpop,
+  zmove,
+  bzmove,
+  zmovemember,
   zrandmember,
   zscan,
   zunion,

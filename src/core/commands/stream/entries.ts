@@ -3,6 +3,7 @@ import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {replyFields} from '../../storage/types/stream/fields.ts'
 import {ENTRY, ENTRY_ID_AT, PartName} from '../../storage/types/stream/part-name.ts'
 import {readId, replyIdAt} from '../../storage/types/stream/id.ts'
+import type {ReadLimit} from './read-limit.ts'
 import type {Id} from '../../storage/types/stream/id.ts'
 import type {PartCursor} from '../../storage/types/stream/part-cursor.ts'
 import type {StreamStore} from '../../storage/types/stream/stream-store.ts'
@@ -16,6 +17,8 @@ export interface Range {
   /** Infinity: all. */
   readonly count: number
   readonly isReverse: boolean
+  /** Only for a walk that is done in one step. */
+  readonly limit?: ReadLimit | undefined
 }
 
 /** Replies with the entry at the cursor. `name` is that entry's name. */
@@ -59,7 +62,7 @@ export class EntryWalk {
    * entries.
    */
   step(node: number, out: ReplyWriter, budget: number): number {
-    const {count, isReverse} = this.#range
+    const {count, isReverse, limit} = this.#range
     const {cursor} = this.#store
     const name = this.#next
     let left = budget
@@ -69,7 +72,7 @@ export class EntryWalk {
       if (name.bytes[0] !== ENTRY) return Math.max(left, 1)
       if (left <= 0) return left
       const isBehind = isReverse ? cursor.at.compare(this.#end) < 0 : cursor.at.compare(this.#end) > 0
-      if (isBehind) return left
+      if (isBehind || limit?.takes(out) === false) return left
       this.replyEntry(out, cursor, name)
       this.given++
       this.#ids?.push(readId(name.bytes, ENTRY_ID_AT))

@@ -42,8 +42,8 @@ export function giveToConsumer(
   consumer.seen = c.now
   beginScratch(c.out)
   let given = isNew
-    ? giveClaimed(c, key, group, consumer, claimed)
-    : giveAgain(c, key, group, consumer, after, options.count)
+    ? giveClaimed(c, key, group, consumer, claimed, options)
+    : giveAgain(c, key, group, consumer, after, options)
   if (hasNew && given < options.count)
     given += giveNew(c, key, group, consumer, {...options, count: options.count - given})
   setConsumer(c, key, group.number, consumer)
@@ -53,13 +53,23 @@ export function giveToConsumer(
   return true
 }
 
-function giveClaimed(c: Context, key: number, group: Group, consumer: Consumer, claimed: readonly Pending[]): number {
-  if (claimed.length === 0) return 0
+function giveClaimed(
+  c: Context,
+  key: number,
+  group: Group,
+  consumer: Consumer,
+  idle: readonly Pending[],
+  {limit}: ReadOptions,
+): number {
+  if (idle.length === 0) return 0
   const {cursor} = c.types.streams
   const name = new PartName()
-  for (const {id, time, deliveries} of claimed) {
-    cursor.seek(c.node, name.entry(id))
-    replyClaimedAt(scratch, cursor, name, c.now - time, deliveries)
+  const claimed: Pending[] = []
+  for (const one of idle) {
+    if (!limit.takes(scratch)) break
+    cursor.seek(c.node, name.entry(one.id))
+    replyClaimedAt(scratch, cursor, name, c.now - one.time, one.deliveries)
+    claimed.push(one)
   }
   for (const {id, deliveries} of claimed)
     setPending(c, key, group.number, {id, consumer: consumer.number, time: c.now, deliveries: deliveries + 1n})
@@ -72,10 +82,14 @@ function giveNew(
   key: number,
   group: Group,
   consumer: Consumer,
-  {count, isWithoutAck, claimAfterMs}: ReadOptions,
+  {count, limit, isWithoutAck, claimAfterMs}: ReadOptions,
 ): number {
   const ids: Id[] = []
-  const walk = new EntryWalk(c.types.streams, {first: group.lastId + 1n, last: ID_MAX, count, isReverse: false}, ids)
+  const walk = new EntryWalk(
+    c.types.streams,
+    {first: group.lastId + 1n, last: ID_MAX, count, isReverse: false, limit},
+    ids,
+  )
   if (claimAfterMs !== null) walk.replyEntry = replyClaimedAt
   walk.step(c.node, scratch, Infinity)
   countRead(c, group, ids)
@@ -102,12 +116,22 @@ function countRead(c: Context, group: Group, ids: readonly Id[]): void {
   }
 }
 
-function giveAgain(c: Context, key: number, group: Group, consumer: Consumer, after: Id, count: number): number {
-  const pending = pendingBehind(c, group.number, consumer.number, after, count)
+function giveAgain(
+  c: Context,
+  key: number,
+  group: Group,
+  consumer: Consumer,
+  after: Id,
+  {count, limit}: ReadOptions,
+): number {
+  const pending = pendingBehind(c, group.number, consumer.number, after, Math.min(count, limit.entriesMax))
   const {cursor} = c.types.streams
   const name = new PartName()
   const changed: Pending[] = []
+  let given = 0
   for (const one of pending) {
+    if (!limit.takes(scratch)) break
+    given++
     if (cursor.seek(c.node, name.entry(one.id)) && cursor.at.isAt(name)) {
       replyEntryAt(scratch, cursor, name)
       changed.push({...one, time: c.now, deliveries: one.deliveries + 1n})
@@ -118,7 +142,7 @@ function giveAgain(c: Context, key: number, group: Group, consumer: Consumer, af
     scratch.nullArray()
   }
   for (const one of changed) setPending(c, key, group.number, one)
-  return pending.length
+  return given
 }
 
 /** Up to `count` pending entries of a consumer, after an id. */

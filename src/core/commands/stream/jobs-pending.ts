@@ -3,6 +3,7 @@ import {startSteps} from '../../execution/running/generator-job.ts'
 import {LockedKey} from '../../execution/running/locked-key.ts'
 import {PendingWalk} from '../../storage/types/stream/pending-walk.ts'
 import {replyId} from '../../storage/types/stream/id.ts'
+import {NOBODY} from '../../storage/types/stream/part-name.ts'
 import type {Context} from '../../execution/context.ts'
 import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {Pending} from '../../storage/types/stream/part-value.ts'
@@ -23,7 +24,7 @@ function* givePending(job: JobContext, key: LockedKey, range: PendingRange, now:
     out.array(4)
     replyId(out, id)
     out.bulkBuffer(nameOf(consumer))
-    out.integer(Math.max(0, now - time))
+    out.integer(consumer === NOBODY ? -1 : Math.max(0, now - time))
     out.bigint(deliveries)
   })
   return (head) => head.array(count)

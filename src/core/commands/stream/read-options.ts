@@ -1,10 +1,11 @@
 /**
- * Parses the options of XREAD and XREADGROUP: COUNT, BLOCK, GROUP, NOACK, CLAIM, then the streams and their start ids.
+ * Parses the options of XREAD and XREADGROUP: first the named ones, then the streams and their start ids.
  */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {ID_MAX, formatId} from '../../storage/types/stream/id.ts'
 import {idArgument, noGroup, openStreamToRead} from './access.ts'
 import {Request} from '../../../resp/request.ts'
+import {ReadLimit} from './read-limit.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Id} from '../../storage/types/stream/id.ts'
 import type {Group} from '../../storage/types/stream/part-value.ts'
@@ -14,6 +15,7 @@ const LONG_MAX = 2n ** 63n
 export interface ReadOptions {
   /** Infinity: all. */
   count: number
+  readonly limit: ReadLimit
   /** The Unix ms until which the command blocks. Infinity: forever. NaN: it does not block. */
   until: number
   /** The index of the group's name, which the consumer's follows; 0 for XREAD. */
@@ -30,6 +32,7 @@ export interface ReadOptions {
 export function readOptions(c: Context, isGroup: boolean): ReadOptions | null {
   const options: ReadOptions = {
     count: Infinity,
+    limit: new ReadLimit(),
     until: NaN,
     group: 0,
     isWithoutAck: false,
@@ -50,6 +53,11 @@ export function readOptions(c: Context, isGroup: boolean): ReadOptions | null {
       const count = c.int64(++i)
       if (count === null) return refuse(ERR_NOT_INTEGER)
       options.count = count <= 0n ? Infinity : Number(count)
+    } else if (more > 0 && (c.is(i, 'MAXCOUNT') || c.is(i, 'MAXSIZE'))) {
+      const [name, most] = [c.text(i).toUpperCase(), c.int64(++i)]
+      if (most === null || most <= 0n)
+        return refuse(most === null ? ERR_NOT_INTEGER : `ERR ${name} must be a positive integer`)
+      options.limit[name === 'MAXSIZE' ? 'bytesMax' : 'entriesMax'] = Number(most)
     } else if (more > 0 && c.is(i, 'STREAMS')) {
       if (more % 2 === 1) return refuse(unbalanced(c, isGroup))
       options.first = i + 1
@@ -70,7 +78,9 @@ export function readOptions(c: Context, isGroup: boolean): ReadOptions | null {
     } else return refuse(ERR_SYNTAX)
   }
   if (options.first === 0) return refuse(ERR_SYNTAX)
-  return isGroup && options.group === 0 ? refuse('ERR Missing GROUP option for XREADGROUP') : options
+  if (isGroup && options.group === 0) return refuse('ERR Missing GROUP option for XREADGROUP')
+  const isBelowCount = options.count !== Infinity && options.limit.entriesMax < options.count
+  return isBelowCount ? refuse('ERR MAXCOUNT must be greater than or equal to COUNT') : options
 }
 
 function unbalanced({command}: Context, isGroup: boolean): string {

@@ -9,12 +9,14 @@ import {consumers, groups, stream} from './xinfo.ts'
 import {xack, xautoclaim, xclaim, xpending} from './xpending.ts'
 import {xlen, xrange, xrevrange} from './xrange.ts'
 import {xread, xreadgroup} from './xread.ts'
+import {xnack} from './xnack.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 
 export const STREAM_COMMANDS: readonly CommandSpec[] = [
   ...withHandlers(STREAM_SPECS, {
     xack,
     xackdel,
+    xnack,
     xadd,
     xautoclaim,
     xclaim,

@@ -36,6 +36,7 @@ const ID = text('id')
 const IDS = many(text('id'))
 const START = text('start')
 const END = text('end')
+const READ_LIMITS = [optional(integer('maxcount', 'MAXCOUNT')), optional(integer('maxsize', 'MAXSIZE'))]
 const BLOCK = optional(integer('milliseconds', 'BLOCK'))
 const MIN_IDLE = text('min-idle-time')
 const JUSTID = optional('JUSTID')
@@ -136,6 +137,17 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     summary: 'Acknowledges entries and deletes them.',
     args: [KEY, GROUP, REFERENCES, COUNTED_IDS],
   }),
+  keyed('xnack', -7, WRITE_FAST, UPDATES_KEY, '8.8.0', {
+    summary: 'Gives pending entries back, so that any consumer can claim them at once.',
+    args: [
+      KEY,
+      GROUP,
+      oneOf('mode', 'SILENT', 'FAIL', 'FATAL'),
+      COUNTED_IDS,
+      optional(integer('count', 'RETRYCOUNT')),
+      optional('FORCE'),
+    ],
+  }),
   keyed('xadd', -5, GROW_FAST, UPDATES_KEY, '5.0.0', {
     summary: 'Appends an entry to a stream.',
     tips: RANDOM,
@@ -194,7 +206,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
   keyed('xread', -4, ['readonly', 'blocking', 'movablekeys'], {...allKeys('RO', 'access'), after: 'STREAMS'}, '5.0.0', {
     summary: 'Returns the entries after an id, from one or more streams; can block.',
     complexity: RANGE,
-    args: [COUNT, BLOCK, STREAMS],
+    args: [COUNT, ...READ_LIMITS, BLOCK, STREAMS],
   }),
   keyed('xreadgroup', -7, ['write', 'blocking', 'movablekeys'], GROUP_KEYS, '5.0.0', {
     summary: 'Delivers new or pending entries to a consumer of a group; can block.',
@@ -202,6 +214,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     args: [
       after('GROUP', block('group-block', GROUP, CONSUMER)),
       COUNT,
+      ...READ_LIMITS,
       BLOCK,
       optional(integer('min-idle-time', 'CLAIM')),
       optional('NOACK'),

@@ -120,11 +120,6 @@ interface ClaimOptions {
   isForced: boolean
   isJustId: boolean
   lastId: Id
-  /**
-   * KVNACK, for another server's XNACK (redis-files/newer-commands.ts): the number to subtract from the delivery count.
-   * A forced entry then starts with a count of 0.
-   */
-  takenBack?: bigint
 }
 
 /** Null if the error is written. */
@@ -138,7 +133,6 @@ function claimOptions(c: Context, first: number): ClaimOptions | null {
     const hasMore = i + 1 < c.argc
     if (c.is(i, 'FORCE')) options.isForced = true
     else if (c.is(i, 'JUSTID')) options.isJustId = true
-    else if (hasMore && c.is(i, 'KVNACK') && c.session.isOfOtherServer) options.takenBack = c.int64(++i) ?? 0n
     else if (hasMore && (c.is(i, 'IDLE') || c.is(i, 'TIME'))) {
       const name = c.text(i).toUpperCase()
       const ms = c.int64(++i)
@@ -193,7 +187,7 @@ export function xclaim(c: Context): void {
 }
 
 function claimAll(c: Context, group: Group, idle: number, ids: readonly Id[], options: ClaimOptions): void {
-  const {lastId, isForced, isJustId, deliveries, time, takenBack} = options
+  const {lastId, isForced, isJustId, deliveries, time} = options
   const consumer = beginClaim(c, group)
   if (consumer === null) return
   if (lastId > group.lastId) setGroup(c, 1, {...group, lastId})
@@ -205,8 +199,7 @@ function claimAll(c: Context, group: Group, idle: number, ids: readonly Id[], op
       continue
     }
     if (found === null ? !isForced : idle > 0 && c.now - found.time < idle) continue
-    const had = found?.deliveries ?? (takenBack === undefined ? 1n : 0n)
-    const before = had > 0n ? had - (takenBack ?? 0n) : had
+    const before = found?.deliveries ?? 1n
     const after = deliveries >= 0n ? deliveries : isJustId ? before : before + 1n
     claim(c, group.number, {id, consumer: consumer.number, time, deliveries: after}, isJustId)
     consumer.active = c.now

@@ -32,19 +32,27 @@ function beginStream(c: Context, key: number, entries: number): void {
   c.out.array(entries)
 }
 
+/** `start` is where the reply begins. */
+function hasRoom(c: Context, {limit}: ReadOptions, start: number, key: number): boolean {
+  return !limit.isSet || limit.begin(c.out.pos - start, c.request.len[key]! - c.tagBytes, c.out.proto)
+}
+
 export function xread(c: Context): void {
   const options = readOptions(c, false)
   const positions = options === null ? null : positionsOf(c, options)
   if (options === null || positions === null) return
   const start = c.out.pos
   const ranges: StreamRange[] = []
+  const limit = options.limit.isSet ? options.limit : undefined
+  const budget = limit ? Infinity : DIRECT_BUDGET / positions.length
   let isLong = false
   for (const {key, after} of positions) {
     openStream(c, key)
     if (c.node === 0 || after === null || c.types.streams.topId(c.node) <= after) continue
-    const range: Range = {first: after + 1n, last: ID_MAX, count: options.count, isReverse: false}
+    if (!hasRoom(c, options, start, key)) break
+    const range: Range = {first: after + 1n, last: ID_MAX, count: options.count, isReverse: false, limit}
     ranges.push({key, range})
-    isLong ||= !replyRange(c.out, c.types.streams, c.node, range, DIRECT_BUDGET / positions.length, (entries) => {
+    isLong ||= !replyRange(c.out, c.types.streams, c.node, range, budget, (entries) => {
       beginStream(c, key, entries)
     })
   }
@@ -76,6 +84,7 @@ export function xreadgroup(c: Context): void {
   const idle = options.claimAfterMs === null ? null : new IdleEntries(c, options.claimAfterMs)
   asGroup(c, () => {
     for (const position of positions) {
+      if (!hasRoom(c, options, start, position.key)) break
       const isGiven = giveToConsumer(c, options, position, idle, (entries) => beginStream(c, position.key, entries))
       hasFailed ||= isGiven === null
       if (isGiven) given++

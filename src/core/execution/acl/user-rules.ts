@@ -3,7 +3,7 @@
  * each byte.
  */
 import {passwordHash} from '../../../base/native/password-hash.ts'
-import {DEFAULT_USER} from '../../../base/user-names.ts'
+import {DEFAULT_USER, isRole} from '../../../base/user-names.ts'
 import {SelectorRules, SYNTAX} from './selector-rules.ts'
 import type {StoredUser} from '../../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
@@ -15,6 +15,9 @@ export const STORED_DEFAULT: StoredUser = {
   hasNodePassword: true,
 }
 
+const ASSIGNS = 'role='
+/** The rules that a role cannot have. */
+const OF_USERS = /^([<>#!]|role=|(on|off|nopass|resetpass|reset|resetroles|(skip-)?sanitize-payload)$)/i
 const BAD_HASH = 'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters'
 const NO_SUCH_PASSWORD = 'The password you are trying to remove from the user does not exist'
 
@@ -31,6 +34,8 @@ export class UserRules {
   isSanitized = true
   /** The first is the root selector. A request is allowed if a single selector allows all of it. */
   selectors: SelectorRules[]
+  /** The names of the roles whose selectors the user has too. */
+  roles: readonly string[] = []
   #grantsChannels: boolean
 
   /** With `grantsChannels`, the user and any added selectors start with access to all channels. */
@@ -60,9 +65,10 @@ export class UserRules {
   }
 
   /**
-   * Applies the rules of ACL SETUSER. Returns Redis' error text, or null on success. A selector may span several words.
+   * Applies the rules of ACL SETUSER, or with `isOfRole` those of ACL SETROLE. Returns Redis' error text, or null on
+   * success. A selector may span several words.
    */
-  applyAll(words: readonly string[], table: CommandTable): string | null {
+  applyAll(words: readonly string[], table: CommandTable, isOfRole = false): string | null {
     const rules: string[] = []
     for (let i = 0; i < words.length; i++) {
       const last = words[i]!.startsWith('(') ? indexOfEnd(words, i) : i
@@ -71,8 +77,9 @@ export class UserRules {
       i = last
     }
     for (const rule of rules) {
-      const problem = this.#apply(rule, table)
-      if (problem !== null) return `Error in ACL SETUSER modifier '${shown(rule)}': ${problem}`
+      const problem = isOfRole && OF_USERS.test(rule) ? SYNTAX : this.#apply(rule, table)
+      if (problem !== null)
+        return `Error in ACL ${isOfRole ? 'SETROLE' : 'SETUSER'} modifier '${shown(rule)}': ${problem}`
     }
     return null
   }
@@ -82,6 +89,9 @@ export class UserRules {
     if (word === 'on' || word === 'off') this.isOn = word === 'on'
     else if (/^(skip-)?sanitize-payload$/.test(word)) this.isSanitized = !word.startsWith('skip')
     else if (word === 'clearselectors') this.selectors.length = 1
+    else if (word === 'resetroles') this.roles = []
+    else if (word === ASSIGNS) return SYNTAX
+    else if (word.startsWith(ASSIGNS)) this.roles = [...new Set(rule.slice(ASSIGNS.length).split(','))]
     else if (word === 'reset') Object.assign(this, new UserRules(this.#grantsChannels))
     else if (/^([<>#!]|nopass$|resetpass$)/.test(word)) return this.#changePasswords(rule)
     else if (word.startsWith('(')) return this.#addSelector(rule.slice(1, -1), table)
@@ -119,9 +129,19 @@ export class UserRules {
 
   /** The rules that recreate this user. Each further selector is one rule, in parentheses. */
   get words(): readonly string[] {
-    const [own, ...others] = this.selectors.map(({words}) => words)
     const hashes = [...(this.passwords ?? [])].map((hash) => `#${hash}`)
-    return [...this.flags, ...hashes, ...own!, ...others.map((words) => `(${words.join(' ')})`)]
+    return [
+      ...this.flags,
+      ...hashes,
+      ...this.permissions,
+      ...(this.roles.length > 0 ? [ASSIGNS + this.roles.join()] : []),
+    ]
+  }
+
+  /** The rules of the selectors alone. */
+  get permissions(): readonly string[] {
+    const [own, ...others] = this.selectors.map(({words}) => words)
+    return [...own!, ...others.map((words) => `(${words.join(' ')})`)]
   }
 
   /** The on/off flag and the passwords as one string, to compare whether the conditions for logging in have changed. */
@@ -130,9 +150,14 @@ export class UserRules {
   }
 
   stored(name: string): StoredUser {
-    if (!this.hasNodePassword) return {name, rules: this.words}
+    if (!this.hasNodePassword) return {name, rules: isRole({name}) ? this.permissions : this.words}
     return {name, rules: this.words.filter((word) => !/^(#|nopass$)/.test(word)), hasNodePassword: true}
   }
+}
+
+export function rolesOf({rules}: StoredUser): string[] {
+  const last = rules.at(-1)
+  return last?.startsWith(ASSIGNS) ? last.slice(ASSIGNS.length).split(',') : []
 }
 
 function indexOfEnd(words: readonly string[], from: number): number {

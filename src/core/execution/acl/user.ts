@@ -9,15 +9,19 @@ import type {CommandTable} from '../command/command-table.ts'
 import type {UserRules} from './user-rules.ts'
 import type {Request} from '../../../resp/request.ts'
 
+type RoleOf = (name: string) => UserRules | undefined
+
 export class User {
   readonly name: string
   rules!: UserRules
   /** True if the user has all permissions, so that its requests need no check. */
   mayDoAll = false
   readonly #table: CommandTable
+  readonly #roleOf: RoleOf
   #selectors: readonly Selector[] | null = null
 
-  constructor(name: string, rules: UserRules, table: CommandTable) {
+  constructor(name: string, rules: UserRules, table: CommandTable, roleOf: RoleOf = () => undefined) {
+    this.#roleOf = roleOf
     this.name = name
     this.#table = table
     this.define(rules)
@@ -32,7 +36,9 @@ export class User {
 
   /** Compiled on first use, because a node may have thousands of users of which few connect. */
   get selectors(): readonly Selector[] {
-    return (this.#selectors ??= this.rules.selectors.map((rules) => new Selector(rules, this.#table)))
+    return (this.#selectors ??= [this.rules, ...this.rules.roles.flatMap((name) => this.#roleOf(name) ?? [])]
+      .flatMap(({selectors}) => selectors)
+      .map((rules) => new Selector(rules, this.#table)))
   }
 
   /** Compares hashes, so that the timing reveals nothing about the password. */

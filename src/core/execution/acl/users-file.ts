@@ -1,12 +1,11 @@
 /** Users as lines of text, in the format of ACL LIST and Redis' aclfile. Strings have one character for each byte. */
-import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../../base/user-names.ts'
+import {DEFAULT_USER, NODE_USER, RESCUE_USER, roleKey} from '../../../base/user-names.ts'
 import {USERS_BYTES_MAX} from '../../../constants.ts'
 import {BLANK, commandNamed} from './selector-rules.ts'
 import {allowsCommand} from './selector.ts'
-import {STORED_DEFAULT, UserRules} from './user-rules.ts'
+import {STORED_DEFAULT, UserRules, rolesOf} from './user-rules.ts'
 import type {StoredUser} from '../../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
-import type {User} from './user.ts'
 import type {Users} from './users.ts'
 
 /** The file that ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
@@ -24,8 +23,24 @@ export interface UsersFile {
 const LOCKED_OUT =
   'this would leave no user who can log in and change users. Make one first: kv user set admin on allcommands allkeys allchannels --generate-password'
 
-export function userLine({name, rules}: User): string {
-  return ['user', name, ...rules.words].join(' ')
+/** The roles come first, so that each is defined before its users. */
+export function userLines({roles, all}: Users): string[] {
+  const ofRoles = roles.map(({name, rules}) => [name, ...rules.permissions])
+  return [...ofRoles, ...all.map(({name, rules}) => ['user', name, ...rules.words])].map((words) => words.join(' '))
+}
+
+/** Why no role can have this name, or null. */
+export function roleProblem(name: string): string | null {
+  if (name === '') return "Role names can't be empty"
+  if (/[^!-~]/.test(name)) return 'Role names can only contain printable ASCII characters'
+  if (name.includes(',')) return "Role names can't contain commas"
+  return /["'\\]/.test(name) ? "Role names can't contain quotes or backslashes" : null
+}
+
+/** Returns an error text if the user has a role that is not among `all`. */
+export function unknownRole(user: StoredUser, all: readonly StoredUser[]): string | null {
+  if (rolesOf(user).every((role) => all.some(({name}) => name === roleKey(role)))) return null
+  return `Error in ACL SETUSER modifier '${user.rules.at(-1)}': The specified ACL role does not exist`
 }
 
 /** Why no user can have this name, or null. */
@@ -38,8 +53,9 @@ export function nameProblem(name: string): string | null {
 interface UserFacts {
   /** The size of the user's stored form, as JSON. */
   readonly bytes: number
-  /** True if the user can log in and change users. */
-  readonly isAdmin: boolean
+  readonly canLogIn: boolean
+  /** True if the user's own rules allow it to change users. */
+  readonly setsUsers: boolean
 }
 
 /** A stored user never changes, and the catalog keeps the same object until a change replaces it. */
@@ -50,8 +66,8 @@ function factsOf(stored: StoredUser, table: CommandTable): UserFacts {
   if (known) return known
   const setuser = commandNamed(table, 'acl|setuser')!
   const {isOn, passwords, selectors} = UserRules.of(stored, '')
-  const isAdmin = isOn && passwords?.size !== 0 && selectors.some((rules) => allowsCommand(rules, setuser, table))
-  const facts = {bytes: JSON.stringify(stored).length, isAdmin}
+  const setsUsers = selectors.some((rules) => allowsCommand(rules, setuser, table))
+  const facts = {bytes: JSON.stringify(stored).length, canLogIn: isOn && passwords?.size !== 0, setsUsers}
   knownFacts.set(stored, facts)
   return facts
 }
@@ -73,7 +89,13 @@ function sizeProblem(users: readonly StoredUser[], table: CommandTable): string 
 
 export function hasAdmin(users: readonly StoredUser[], table: CommandTable): boolean {
   const all = users.some(({name}) => name === DEFAULT_USER) ? users : [STORED_DEFAULT]
-  return all.some((user) => factsOf(user, table).isAdmin)
+  const withRoles = (user: StoredUser): StoredUser[] => [
+    user,
+    ...rolesOf(user).flatMap((role) => users.find(({name}) => name === roleKey(role)) ?? []),
+  ]
+  return all.some(
+    (user) => factsOf(user, table).canLogIn && withRoles(user).some((one) => factsOf(one, table).setsUsers),
+  )
 }
 
 /** Parses the users file. On failure it returns an error text, with the line number if there is one. */
@@ -88,17 +110,19 @@ export function readUsers(
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     const [keyword, name, ...words] = line.split(/[ \t]+/).filter(Boolean)
     if (keyword === undefined || keyword.startsWith('#')) continue
-    if (keyword !== 'user' || name === undefined)
+    if ((keyword !== 'user' && keyword !== 'role') || name === undefined)
       return `line ${index + 1} should start with user keyword followed by the username`
     const rules = new UserRules(grantsChannels)
-    const problem = users.has(name)
-      ? `Duplicate user '${name}' found`
-      : (nameProblem(name) ?? rules.applyAll(words, table))
+    const isOfRole = keyword === 'role'
+    const key = isOfRole ? roleKey(name) : name
+    const problem = users.has(key)
+      ? `Duplicate ${keyword} '${name}' found`
+      : ((isOfRole ? roleProblem : nameProblem)(name) ?? rules.applyAll(words, table, isOfRole))
     if (problem !== null) return `line ${index + 1}: ${problem}`
-    users.set(name, rules.stored(name))
+    users.set(key, rules.stored(key))
   }
   const all = [...users.values()]
-  return sizeProblem(all, table) ?? all
+  return sizeProblem(all, table) ?? all.map((user) => unknownRole(user, all)).find((text) => text !== null) ?? all
 }
 
 /**

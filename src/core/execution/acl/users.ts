@@ -4,11 +4,12 @@
  * catalog only if it has been changed.
  */
 import {passwordHash} from '../../../base/native/password-hash.ts'
-import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../../base/user-names.ts'
+import {DEFAULT_USER, NODE_USER, RESCUE_USER, isRole, roleKey} from '../../../base/user-names.ts'
 import {DenialLog} from './denial-log.ts'
 import {ExportPasswords} from './export-passwords.ts'
 import {User} from './user.ts'
 import {STORED_DEFAULT, UserRules} from './user-rules.ts'
+import {changesBetween} from '../../../record/user-changes.ts'
 import type {StoredUser} from '../../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
 
@@ -56,7 +57,7 @@ export class Users {
   constructor(table: CommandTable, changed: (changes: ReadonlyMap<User, UserChange>) => void) {
     this.#table = table
     this.#changed = changed
-    this.default = new User(DEFAULT_USER, UserRules.of(STORED_DEFAULT, ''), table)
+    this.default = new User(DEFAULT_USER, UserRules.of(STORED_DEFAULT, ''), table, this.role)
     this.root = new User(RESCUE_USER, UserRules.of({name: RESCUE_USER, rules: STORED_DEFAULT.rules}, ''), table)
     this.root.rules.passwords = new Set()
     this.nobody = new User('(unknown)', new UserRules(), table)
@@ -88,11 +89,22 @@ export class Users {
 
   /** All users, sorted by name. */
   get all(): readonly User[] {
+    return this.#sorted().filter((user) => !isRole(user))
+  }
+
+  /** All roles, sorted by name. */
+  get roles(): readonly User[] {
+    return this.#sorted().filter(isRole)
+  }
+
+  #sorted(): User[] {
     return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
+  readonly role = (name: string): UserRules | undefined => this.#byName.get(roleKey(name))?.rules
+
   named(name: string): User | undefined {
-    return this.#byName.get(name)
+    return isRole({name}) ? undefined : this.#byName.get(name)
   }
 
   allowRescue(password: string): void {
@@ -101,7 +113,7 @@ export class Users {
 
   /** Returns null if the user does not exist, is off, or has no such password. All three cases take the same time. */
   authenticate(name: string, password: Buffer): User | null {
-    const user = name === RESCUE_USER ? this.root : (this.#byName.get(name) ?? this.nobody)
+    const user = name === RESCUE_USER ? this.root : (this.named(name) ?? this.nobody)
     return user.accepts(password) ? user : null
   }
 
@@ -124,12 +136,16 @@ export class Users {
   }
 
   #define(isNews: boolean): void {
-    const stored = (this.stored = this.#amendment?.(this.#followed) ?? this.#followed)
+    const stored = this.#amendment?.(this.#followed) ?? this.#followed
+    const difference = changesBetween(this.stored, stored)
+    this.stored = stored
     const added: string[] = []
-    const wanted = new Map([STORED_DEFAULT, ...stored].map((one) => [one.name, one]))
+    const fallback = difference.removed.includes(DEFAULT_USER) ? [STORED_DEFAULT] : []
+    const wanted = new Map([...fallback, ...difference.added].map((one) => [one.name, one]))
     const changes = new Map<User, UserChange>()
-    for (const [name, user] of this.#byName) {
-      if (wanted.has(name)) continue
+    for (const name of difference.removed) {
+      const user = this.#byName.get(name)
+      if (user === undefined || wanted.has(name)) continue
       this.#byName.delete(name)
       this.#definitions.delete(name)
       user.define(new UserRules())
@@ -148,10 +164,20 @@ export class Users {
         user.define(rules)
       } else {
         added.push(name)
-        this.#byName.set(name, new User(name, rules, this.#table))
+        this.#byName.set(name, new User(name, rules, this.#table, this.role))
       }
     }
+    const settled = [...added, ...[...changes.keys()].map(({name}) => name)]
+    if (settled.some((name) => isRole({name}))) this.#redefineMembers(changes)
     if (changes.size > 0) this.#changed(changes)
-    if (changes.size + added.length > 0) this.onSettled?.([...added, ...[...changes.keys()].map(({name}) => name)])
+    if (settled.length > 0) this.onSettled?.(settled)
+  }
+
+  #redefineMembers(changes: Map<User, UserChange>): void {
+    for (const user of this.#byName.values()) {
+      if (user.rules.roles.length === 0) continue
+      user.define(user.rules)
+      changes.getOrInsert(user, 'rules')
+    }
   }
 }

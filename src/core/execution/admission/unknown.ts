@@ -29,7 +29,7 @@ export function isFromBrowser(context: Context): boolean {
 
 export function unknownSubcommand(context: Context, command: Command): string {
   const {name} = command.spec
-  const lack = lackOf(name)
+  const lack = lackOf(`${name}|${shown(context, 1, SHOWN_BYTES_MAX).toLowerCase()}`)
   const more = lack === undefined ? '' : ` - kv has no ${lack}`
   return `ERR unknown subcommand '${shown(context, 1, SHOWN_BYTES_MAX)}'. Try ${name.toUpperCase()} HELP.${more}`
 }

@@ -2,11 +2,12 @@
  * Changes users through entries of the cluster's catalog. A command gets its reply when every live node has applied its
  * change.
  */
-import {DEFAULT_USER} from '../../../base/user-names.ts'
+import {DEFAULT_USER, isRole} from '../../../base/user-names.ts'
 import {changeCatalog, newToken} from './catalog-change.ts'
 import {Refusal} from '../script/shebang.ts'
 import {STORED_DEFAULT, UserRules} from '../acl/user-rules.ts'
-import {usersProblem} from '../acl/users-file.ts'
+import {unknownRole, usersProblem} from '../acl/users-file.ts'
+import {changesBetween} from '../../../record/user-changes.ts'
 import type {StoredUser} from '../../../record/catalog.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Catalog, CatalogEntry} from '../../cluster/map/catalog.ts'
@@ -41,17 +42,17 @@ export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) 
 }
 
 export function usersEntry({users, version}: Catalog, wanted: readonly StoredUser[], token: string): CatalogEntry {
-  const [before, after] = [new Set(users), new Set(wanted)]
-  const removed = users.filter((user) => !after.has(user)).map(({name}) => name)
-  return {type: 'users', version, token, removed, added: wanted.filter((user) => !before.has(user))}
+  return {type: 'users', version, token, ...changesBetween(users, wanted)}
 }
 
-/** Returns an edit that applies rules to one user, and creates the user if it is missing. */
+/** Returns an edit that applies rules to one user or role, and creates it if it is missing. */
 export function editOf({users, table}: CommandPort, name: string, words: readonly string[]): Edit {
   return (all) => {
     const before = all.find((user) => user.name === name) ?? (name === DEFAULT_USER ? STORED_DEFAULT : undefined)
     const {nodePassword, grantsChannels} = users
     const rules = before ? UserRules.of(before, nodePassword, grantsChannels) : new UserRules(grantsChannels)
-    return rules.applyAll(words, table) ?? [...all.filter((user) => user !== before), rules.stored(name)]
+    const problem = rules.applyAll(words, table, isRole({name}))
+    const stored = rules.stored(name)
+    return problem ?? unknownRole(stored, all) ?? [...all.filter((user) => user !== before), stored]
   }
 }

@@ -18,6 +18,8 @@ const GIVE_WAY_MS = 100
 export interface Sleeper {
   /** The TYPE_* that it waits for. */
   readonly type: number
+  /** The number of elements that a list must have. */
+  readonly least: number
   /** When it began to wait on this node, in Unix ms. */
   readonly since: number
   wake(): void
@@ -103,10 +105,17 @@ export class Sleepers {
     const key = this.#keys.size === 0 ? undefined : this.#keys.get(name.toString('latin1'))
     if (key === undefined || (type === TYPE_STREAM && group === undefined)) return false
     const {now} = this.#engine
-    const topId = this.#topId(this.#nodeOf(key))
+    const node = this.#nodeOf(key)
+    const topId = this.#topId(node)
     const isFirst = key.sleepers
       .entries()
-      .some(([one, seen]) => one.type === type && one.since <= since! && (type !== TYPE_STREAM || seen !== topId))
+      .some(
+        ([one, seen]) =>
+          one.type === type &&
+          this.#hasEnough(one, node) &&
+          one.since <= since! &&
+          (type !== TYPE_STREAM || seen !== topId),
+      )
     key.givesWaySince = isFirst ? (key.givesWaySince ?? now) : null
     return isFirst && Math.abs(now - key.givesWaySince!) < GIVE_WAY_MS
   }
@@ -142,13 +151,17 @@ export class Sleepers {
     let isTaken = takesTurns && key.sleepers.keys().some((one) => one.type === type && this.#awake.has(one))
     for (const [sleeper, seen] of key.sleepers) {
       if (hasLeft || (sleeper.type === TYPE_STREAM && this.#topId(node) !== seen)) this.#wake(sleeper)
-      else if (sleeper.type === type && type !== TYPE_STREAM) {
+      else if (sleeper.type === type && type !== TYPE_STREAM && this.#hasEnough(sleeper, node)) {
         hasData = true
         isTaken ||= this.#wake(sleeper)
       }
     }
     if (key.sleepers.size > 0 && (hasData || parking.holderOf(key.bucket)?.hasChangesInPlace)) this.#unsettled.add(key)
     else this.#unsettled.delete(key)
+  }
+
+  #hasEnough({least}: Sleeper, node: number): boolean {
+    return least === 1 || this.#engine.keyspace.types.lists.count(node) >= least
   }
 
   /** Returns false if the sleeper was awake already. */

@@ -14,14 +14,11 @@ import {
   ONE,
   ZERO,
   bucketOfKey,
-  bulkOf,
   callOf,
   errorReply,
-  isNull,
   isWord,
   keyPlacesOf,
   onKey,
-  withoutKeys,
   wordsOf,
   type Call,
   type Plan,
@@ -32,6 +29,7 @@ import {FIRST_KEY_POPS, popFirst, readStreams} from './pops.ts'
 import {sort} from './sort-plan.ts'
 import {WHOLE_PLANS} from './whole-plans.ts'
 import {migrate} from './migrate-plan.ts'
+import {MOVE_PLANS} from './move-plans.ts'
 
 const KEPT_ARGUMENTS_MIN = 1000
 
@@ -39,8 +37,7 @@ type MakePlan = (p: Planner, queued: QueuedCommand) => Plan
 
 const PLANS: Readonly<Record<string, MakePlan>> = {
   ...Object.fromEntries(FIRST_KEY_POPS.map((name) => [name, popFirst])),
-  ...Object.fromEntries(['lmove', 'blmove', 'rpoplpush', 'brpoplpush'].map((name) => [name, moveElement])),
-  smove: moveMember,
+  ...MOVE_PLANS,
   rename,
   renamenx: rename,
   msetnx: setIfAll,
@@ -94,34 +91,6 @@ export function* planOf(p: Planner, queued: QueuedCommand, masters?: ArrayLike<n
   if (step !== null) return step.merge(yield {calls: step.calls, isLast: true})
   const {fullName} = queued.command
   return yield* (WHOLE_PLANS[fullName] ?? PLANS[fullName] ?? onCopies)(p, queued)
-}
-
-/** LMOVE and its like: a look at the element, a push and a pop, in the order of Redis' notifications. */
-function* moveElement(p: Planner, queued: QueuedCommand): Plan {
-  const [, source, target, from, to] = wordsOf(queued.request) as [Buffer, Buffer, Buffer, Buffer, Buffer]
-  const isFixed = queued.command.fullName.endsWith('rpoplpush')
-  const [popsLeft, pushesLeft] = isFixed ? [false, true] : [isWord(from, 'LEFT'), isWord(to, 'LEFT')]
-  const look = {...onKey('LINDEX', source, popsLeft ? '0' : '-1'), isQuiet: true}
-  const calls = [withoutKeys(p, queued, look.bucket), look, {...onKey('LLEN', target), isQuiet: true}]
-  const [nothing, found, length] = (yield {calls}) as [Buffer, Buffer, Buffer]
-  const element = bulkOf(found)
-  if (isErrorReply(nothing) || isNull(found)) return nothing
-  if (element === null || isErrorReply(length)) return element === null ? found : length
-  const push = onKey(pushesLeft ? 'LPUSH' : 'RPUSH', target, element)
-  yield {calls: [push, onKey(popsLeft ? 'LPOP' : 'RPOP', source)], isLast: true}
-  return found
-}
-
-function* moveMember(_: Planner, {request}: QueuedCommand): Plan {
-  const [, source, target, member] = wordsOf(request) as [Buffer, Buffer, Buffer, Buffer]
-  if (target.length > KEY_BYTES_MAX || member.length > KEY_BYTES_MAX) return errorReply(ERR_TOO_LONG)
-  const looks = [onKey('EXISTS', source), onKey('SISMEMBER', source, member), onKey('SCARD', target)]
-  const replies = yield {calls: looks.map((call) => ({...call, isQuiet: true}))}
-  if (replies[0]!.equals(ZERO)) return ZERO
-  const error = replies.find(isErrorReply)
-  if (error !== undefined || replies[1]!.equals(ZERO)) return error ?? ZERO
-  yield {calls: [onKey('SREM', source, member), onKey('SADD', target, member)], isLast: true}
-  return ONE
 }
 
 /** MSETNX, and MSETEX, which may ask for NX or XX. */

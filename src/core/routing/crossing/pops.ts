@@ -18,16 +18,22 @@ import {
   type Plan,
   type Planner,
 } from './plan.ts'
+import {movedCounts} from './move-plans.ts'
 import type {QueuedCommand} from '../../execution/session/session.ts'
 
 /** The commands with a count of keys come first. */
 export const FIRST_KEY_POPS = ['lmpop', 'blmpop', 'zmpop', 'bzmpop', 'blpop', 'brpop', 'bzpopmin', 'bzpopmax']
+
+/** The index of the timeout, where it is not the last argument. */
+const TIMEOUT_AT: Readonly<Record<string, number>> = {blmpop: 1, bzmpop: 1, bzmove: 4, blmovem: 5}
 
 /** What a blocking request waits for. */
 export interface Sleep {
   /** A TYPE_* of the keyspace. */
   readonly type: number
   readonly keys: readonly Buffer[]
+  /** The number of elements that a list must have. */
+  readonly least: number
   /** Infinity if there is no timeout. */
   readonly timeoutMs: number
   /** True if a change other than a new entry can end the wait, such as that of a consumer group. */
@@ -43,16 +49,19 @@ export function sleepOf(queued: QueuedCommand): Sleep | null {
   const keys = (/move|poplpush/.test(fullName) ? [1] : places).map((i) => words[i]!)
   const numberAt = (i: number): number => Number(words.at(i)!.toString('latin1', 0, 400))
   if (!fullName.startsWith('xread')) {
-    const timeoutMs = Math.ceil(1000 * numberAt(fullName.endsWith('mpop') ? 1 : -1)) || Infinity
-    return {type: fullName.startsWith('bz') ? TYPE_SORTED_SET : TYPE_LIST, keys, timeoutMs, looksAgain: false}
+    const timeoutMs = Math.ceil(1000 * numberAt(TIMEOUT_AT[fullName] ?? -1)) || Infinity
+    const least = fullName === 'blmovem' ? movedCounts(words).least : 1
+    return {type: fullName.startsWith('bz') ? TYPE_SORTED_SET : TYPE_LIST, keys, least, timeoutMs, looksAgain: false}
   }
-  let blockAt = 0
-  for (let i = 1; i < (places[0] ?? 0) - 1; i++) {
-    if (isWord(words[i]!, 'BLOCK')) blockAt = i + 1
-    i += isWord(words[i]!, 'GROUP') ? 2 : isWord(words[i]!, 'NOACK') ? 0 : 1
-  }
+  const blockAt = optionAt(words.slice(0, places[0] ?? 0), 'BLOCK')
   if (blockAt === 0) return null
-  return {type: TYPE_STREAM, keys, timeoutMs: numberAt(blockAt) || Infinity, looksAgain: fullName === 'xreadgroup'}
+  return {
+    type: TYPE_STREAM,
+    keys,
+    least: 1,
+    timeoutMs: numberAt(blockAt) || Infinity,
+    looksAgain: fullName === 'xreadgroup',
+  }
 }
 
 /** The first key that exists decides: it has data, or the wrong type. */
@@ -85,11 +94,49 @@ export function* readStreams(p: Planner, queued: QueuedCommand): Plan {
     const ids = streams.map(({id}, i) => (isWord(id, '$') ? lastIdIn(lasts[i]!) : id))
     p.rephrase(requestOfList([...options, ...streams.map(({key}) => key), ...ids]))
   }
-  const replies = yield {calls, isLast: true}
+  const isLimited = optionAt(options, 'MAXCOUNT') + optionAt(options, 'MAXSIZE') > 0
+  const replies = isLimited ? yield* readInTurn(p, options, streams) : yield {calls, isLast: true}
   const found = replies.filter((reply) => !isNull(reply))
   if (found.length === 0 || found.some(isErrorReply)) return found.find(isErrorReply) ?? replies[0]!
   const head = Buffer.from(`${p.proto === 3 ? '%' : '*'}${found.length}\r\n`)
   return Buffer.concat([head, ...found.map((reply) => reply.subarray(reply.indexOf('\n') + 1))])
+}
+
+/** The index of the value of an option of XREAD or XREADGROUP, or 0. `options` ends with STREAMS. */
+function optionAt(options: readonly Buffer[], name: string): number {
+  let at = 0
+  for (let i = 1; i < options.length - 1; i++) {
+    if (isWord(options[i]!, name)) at = i + 1
+    i += isWord(options[i]!, 'GROUP') ? 2 : isWord(options[i]!, 'NOACK') ? 0 : 1
+  }
+  return at
+}
+
+/** Reads one stream after the other, each with what the earlier ones have left of MAXCOUNT and MAXSIZE. */
+function* readInTurn(p: Planner, options: Buffer[], streams: {key: Buffer; id: Buffer}[]): Plan<Buffer[]> {
+  const [countAt, entriesAt, bytesAt] = ['COUNT', 'MAXCOUNT', 'MAXSIZE'].map((name) => optionAt(options, name))
+  const valueAt = (at = 0): number => (at === 0 ? Infinity : Number(options[at]!.toString('latin1', 0, 32)))
+  let [entries, bytes] = [valueAt(entriesAt), valueAt(bytesAt)]
+  const words: (Buffer | string)[] = [...options]
+  const replies: Buffer[] = []
+  let hasEntries = false
+  for (const {key, id} of streams) {
+    const reply = (yield {calls: [callOf(bucketOfKey(key), [...words, key, id])]})[0]!
+    replies.push(reply)
+    if (isErrorReply(reply)) break
+    if (isNull(reply)) continue
+    const stream = reply.subarray(reply.indexOf('\n') + 1)
+    const pair = p.proto === 3 ? Buffer.concat([Buffer.from('*2\r\n'), stream]) : stream
+    const count = arrayElements(arrayElements(pair)[1]!).length
+    hasEntries ||= count > 0
+    entries -= count
+    bytes -= stream.length
+    if (entries <= 0 || (bytes <= 0 && hasEntries)) break
+    if (entries < Number.MAX_SAFE_INTEGER) words[entriesAt!] = `${entries}`
+    if (bytes < Number.MAX_SAFE_INTEGER) words[bytesAt!] = `${Math.max(1, bytes)}`
+    if (countAt !== 0 && entries < valueAt(countAt)) words[countAt!] = `${entries}`
+  }
+  return replies
 }
 
 function lastIdIn(reply: Buffer): Buffer {
@@ -99,12 +146,9 @@ function lastIdIn(reply: Buffer): Buffer {
 
 /** XREADGROUP delivers nothing if one stream lacks the group or has a bad id. Returns that stream's index, or -1. */
 function* firstBadStream(p: Planner, options: Buffer[], streams: {key: Buffer; id: Buffer}[]): Plan<number> {
-  let group: Buffer | undefined
-  for (let i = 1; i + 2 < options.length; i++) {
-    if (isWord(options[i]!, 'GROUP')) group = options[i + 1]
-    i += isWord(options[i]!, 'GROUP') ? 2 : isWord(options[i]!, 'NOACK') ? 0 : 1
-  }
-  if (group === undefined) return 0
+  const groupAt = optionAt(options, 'GROUP')
+  if (groupAt === 0) return 0
+  const group = options[groupAt]!
   const missing = p.temporary(p.home)
   const calls = streams.flatMap(({key, id}) => [
     {...onKey('XPENDING', key, group, '0', '0', '1'), isQuiet: true},

@@ -248,7 +248,10 @@ export class Try implements LinkOwner {
     const keys = sleep?.keys.filter((key) => buckets.includes(bucketOfKey(key))) ?? []
     if (keys.length === 0) return [controlRequest(CONTROL_HOLD, text)]
     this.#streams.sleeping.add(master)
-    return [controlRequest(CONTROL_HOLD, text), encodeRequest(['', CONTROL_SLEEP, sleep!.type, ...keys])]
+    return [
+      controlRequest(CONTROL_HOLD, text),
+      encodeRequest(['', CONTROL_SLEEP, `${sleep!.type} ${sleep!.least}`, ...keys]),
+    ]
   }
 
   /** The link to the master that has the bucket in this try. Null if there is none, which fails the try. */

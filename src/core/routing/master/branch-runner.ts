@@ -122,7 +122,7 @@ export class BranchRunner implements Driver {
     else if (kind === CONTROL_ABORT) this.#leave((branch) => branch.abort())
     else if (kind === CONTROL_ASK_HOME) this.#leave((branch) => this.#commits.abandon(branch))
     else if (kind === CONTROL_REFUSE) this.#branch?.refuseWith(text)
-    else if (kind === CONTROL_SLEEP) this.#sleep(c, Number(text))
+    else if (kind === CONTROL_SLEEP) this.#sleep(c, text)
     else if (!answerQuestion(c, this.#commits, kind, words)) this.#engine.host.close(this.session)
   }
 
@@ -308,11 +308,12 @@ export class BranchRunner implements Driver {
     this.#endCalls()
   }
 
-  #sleep(c: Context, type: number): void {
+  #sleep(c: Context, wish: string): void {
+    const [type, least] = wish.split(' ').map(Number) as [number, number]
     const {sleepers} = this.#commits
     if (c.argc === 3) return this.#stopSleeping()
     if (this.#hasFailed) return
-    this.#sleeper ??= {type, since: c.now, wake: () => this.#push(NOTE_WAKE, '')}
+    this.#sleeper ??= {type, least, since: c.now, wake: () => this.#push(NOTE_WAKE, '')}
     sleepers.sleep(
       this.#sleeper,
       Array.from({length: c.argc - 3}, (_, i) => c.latin1(3 + i)),

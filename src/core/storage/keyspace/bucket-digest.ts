@@ -89,7 +89,9 @@ export class BucketDigest {
   #addPart(seed: number): void {
     const {op, at, part, partOff, partLen, value, valueOff, valueLen} = this.#change
     const ofName =
-      op === OP_SET ? seed : hashBytes(part, partOff, partLen, op === OP_MAP_SET ? withTime(seed, at) : seed)
+      op === OP_SET
+        ? seed
+        : hashBytes(part, partOff, partLen, op === OP_MAP_SET || at !== NO_EXPIRY ? withTime(seed, at) : seed)
     this.#sum = (this.#sum + hashBytes(value, valueOff, valueLen, ofName)) | 0
     this.#cost += 1 + valueLen / BYTES_PER_KEY
   }

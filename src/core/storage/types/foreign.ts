@@ -18,6 +18,8 @@ export const OTHER_TYPE = Symbol('other type')
 export interface ForeignServer {
   /** True if the server has HPEXPIREAT and the related commands. */
   readonly hasFieldExpiry: boolean
+  /** True if it has SPEXPIREAT. */
+  readonly hasMemberExpiry?: boolean
   /** Returns the current time in Unix ms. */
   readonly now: () => number
 }

@@ -71,7 +71,7 @@ export abstract class TableType<Store extends PartStore> implements PartsOfType 
     return own + DESCRIPTOR_BYTES + dict.tableBytes(table) + ofParts
   }
 
-  /** Returns 0 by default, because only the fields of a hash can expire. */
+  /** Returns 0 by default, because only the parts of hashes and sets can expire. */
   expiring(_node: number): number {
     return 0
   }

@@ -18,7 +18,7 @@ import type {Socket} from 'node:net'
  * The version announced to Valkey, which aborts a snapshot with data that the replica's version does not support. This
  * is the newest version whose files kv reads.
  */
-const VALKEY_VERSION = '9.1.0'
+const VALKEY_VERSION = '9.2.0'
 /** Like a replica's `repl-timeout`. A master sends something at least every ten seconds. */
 const SILENCE_MS = 60_000
 /** The link receives up to this much while the disk syncs, so a slow disk only makes the writes larger. */

@@ -73,7 +73,9 @@ export function recordsProblem({bucket, engine}: Context, records: Buffer, chang
     else if (keyBucket(buf, keyOff, keyLen) !== bucket) problem = 'a key is of another bucket'
     else if (isReceiptKey(buf, keyOff, keyLen)) problem = 'a key has a reserved name'
     else if (end > VALUE_BYTES_MAX) problem = 'a string is too long'
-    else problem ??= partRefusal(engine, record.op, record.type)?.slice('ERR '.length) ?? null
+    else
+      problem ??=
+        partRefusal(engine, {op: record.op, type: record.type, at: record.expireAt})?.slice('ERR '.length) ?? null
   })
   return fault ?? problem ?? (changes > changesMax ? `there are more than ${changesMax} changes` : null)
 }

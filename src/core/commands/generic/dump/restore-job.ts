@@ -92,7 +92,7 @@ class Restoration {
       if (this.#parts++ === 0) this.#type = made
       isOneValue &&= made !== null && made === this.#type
       isOneValue &&= made!.parts !== null || (this.#parts === 1 && at === NO_EXPIRY)
-      refusal ??= partRefusal(this.#engine, op, type)
+      refusal ??= partRefusal(this.#engine, {op, type, at})
       this.#hasLive ||= at > this.#expiredAt
       this.#bytes += partLen + valueLen
     })

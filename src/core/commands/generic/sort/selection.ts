@@ -34,32 +34,33 @@ export function costOf(bytes: number): number {
 }
 
 /** The key must exist. Returns null if a weight is not a number. */
-export function* select(key: LockedKey, options: SortOptions): Steps<Selection | null> {
+export function* select(key: LockedKey, options: SortOptions, expiredAt: number): Steps<Selection | null> {
   const {memory, types} = key.effects.keyspace
   const node = key.find()
-  const isSet = typeOf(memory, node) === TYPE_SET
-  const total = types.of(node).parts!.count(node)
+  const stored = types.of(node).parts!.count(node)
+  const members = typeOf(memory, node) === TYPE_SET ? yield* copySet(key, stored, expiredAt) : null
+  const total = members?.count ?? stored
   const offset = Math.min(options.offset, total)
   const count = Math.min(options.limit, total - offset)
-  if (!options.sorts && !isSet) {
+  if (!options.sorts && members === null) {
     const {isDescending} = options
     const range = yield* copyRange(key, isDescending ? total - offset - count : offset, count)
     return {count, at: (i) => range.get(isDescending ? count - 1 - i : i)}
   }
-  const elements = yield* isSet ? copySet(key, total) : copyRange(key, 0, total)
+  const elements = members ?? (yield* copyRange(key, 0, total))
   if (!options.sorts) return {count, at: (i) => elements.get(offset + i)}
   const order = yield* orderOf(elements, options, offset + count)
   return order && {count, at: (i) => elements.get(order[offset + i]!)}
 }
 
-function* copySet(key: LockedKey, count: number): Steps<Rows> {
+function* copySet(key: LockedKey, count: number, expiredAt: number): Steps<Rows> {
   const {types} = key.effects.keyspace
   const rows = new Rows(count)
   let cursor = 0
   do {
     let cost = 1
-    cursor = types.scan(key.find(), cursor, PORTION, ({part, partOff, partLen}) => {
-      rows.add(part, partOff, partLen)
+    cursor = types.scan(key.find(), cursor, PORTION, ({part, partOff, partLen, at}) => {
+      if (at > expiredAt) rows.add(part, partOff, partLen)
       cost += costOf(partLen)
     })
     yield cost

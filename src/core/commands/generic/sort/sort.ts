@@ -43,17 +43,17 @@ function sort(c: Context, mayStore: boolean): void {
   const locksBucket = by !== null || gets.some((pattern) => pattern.readsKeys)
   // The reply may show any key of the bucket, so it waits until the replicas have all of them.
   if (locksBucket) c.engine.gate?.touch(c.bucket, target !== null)
-  const found = node === 0 ? null : source
-  startSteps(c, {isReadOnly: target === null, locksBucket}, (job) => sortInSteps(job, found, options, target))
+  const selection = node === 0 ? null : select(source, options, c.expiredAt)
+  startSteps(c, {isReadOnly: target === null, locksBucket}, (job) => sortInSteps(job, selection, options, target))
 }
 
 function* sortInSteps(
   job: JobContext,
-  source: LockedKey | null,
+  selecting: ReturnType<typeof select> | null,
   options: SortOptions,
   target: LockedKey | null,
 ): Steps {
-  const selection = source === null ? NO_ELEMENTS : yield* select(source, options)
+  const selection = selecting === null ? NO_ELEMENTS : yield* selecting
   if (selection === null) job.out.error("ERR One or more scores can't be converted into double")
   else if (target === null) yield* give(job.out, selection, options.gets)
   else yield* store(job, selection, options.gets, target)

@@ -1,5 +1,5 @@
 /** The ACL command, which manages users and their permissions. */
-import {DEFAULT_USER} from '../../../../base/user-names.ts'
+import {DEFAULT_USER, isRole} from '../../../../base/user-names.ts'
 import {USERS_BYTES_MAX} from '../../../../constants.ts'
 import {CATEGORIES, categoriesOf} from '../../../execution/command/categories.ts'
 import {ERR_NOT_INTEGER} from '../../../execution/context.ts'
@@ -7,34 +7,22 @@ import {withSubcommands} from '../../../execution/handlers.ts'
 import {helpReply} from '../../shared/help.ts'
 import {subcommandSyntax} from '../../../execution/admission/unknown.ts'
 import {aclLog} from './acl-log.ts'
+import {argumentsFrom, bulk, bulks, replyPermissions} from './acl-replies.ts'
+import {ROLE_HANDLERS} from './acl-roles.ts'
 import {ACL_SPEC} from './acl-specs.ts'
 import {changeUsers, editOf} from '../../../execution/cluster-wide/change-users.ts'
 import {lackOf, lackText, userOf} from '../../../execution/admission/guard.ts'
-import {nameProblem, readUsers, userLine} from '../../../execution/acl/users-file.ts'
+import {nameProblem, readUsers, userLines} from '../../../execution/acl/users-file.ts'
 import {requestFrom} from '../../../../resp/request.ts'
 import {okUnless} from '../../../execution/waiting/waits.ts'
-import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
+import {levelRefusal} from '../../shared/level.ts'
 import type {CommandSpec} from '../../../execution/command/command.ts'
 import type {Context} from '../../../execution/context.ts'
-import type {SelectorRules} from '../../../execution/acl/selector-rules.ts'
 
 const NO_FILE =
   'ERR This Redis instance is not configured to use an ACL file. Users are kept by the cluster without one; for ACL LOAD and SAVE start this node with --acl-file'
 const PASSWORD_BITS = 256
 const PASSWORD_BITS_MAX = 4096
-
-function bulk(out: ReplyWriter, text: string): void {
-  out.bulkBuffer(Buffer.from(text, 'latin1'))
-}
-
-function bulks(out: ReplyWriter, texts: readonly string[], kind: 'array' | 'set' = 'array'): void {
-  out[kind](texts.length)
-  for (const text of texts) bulk(out, text)
-}
-
-function argumentsFrom(c: Context, first: number): string[] {
-  return Array.from({length: c.argc - first}, (_, i) => c.latin1(first + i))
-}
 
 function setuser(c: Context): void {
   const {off, len, argc} = c.request
@@ -52,7 +40,7 @@ function deluser(c: Context): void {
   changeUsers(
     c,
     (users) => {
-      const left = users.filter(({name}) => !names.has(name))
+      const left = users.filter((user) => !names.has(user.name) || isRole(user))
       count = users.length - left.length
       return left
     },
@@ -60,36 +48,19 @@ function deluser(c: Context): void {
   )
 }
 
-function selectorFields({
-  commands,
-  keyWords,
-  channelWords,
-  databaseWords,
-}: SelectorRules): [string, readonly string[]][] {
-  const databases = databaseWords.length > 0 && {databases: databaseWords}
-  return Object.entries({commands, keys: keyWords, channels: channelWords, ...databases})
-}
-
 function getuser(c: Context): void {
   const {out} = c
   const rules = c.engine.users.named(c.latin1(2))?.rules
   if (!rules) return out.null()
-  const [own, ...others] = rules.selectors.map(selectorFields)
-  const write = (fields: ReturnType<typeof selectorFields>): void => {
-    for (const [name, words] of fields) for (const text of [name, words.join(' ')]) bulk(out, text)
-  }
-  out.map(3 + own!.length)
-  bulk(out, 'flags')
-  bulks(out, rules.flags, 'set')
-  bulk(out, 'passwords')
-  bulks(out, [...(rules.passwords ?? [])])
-  write(own!)
-  bulk(out, 'selectors')
-  out.array(others.length)
-  for (const fields of others) {
-    out.map(fields.length)
-    write(fields)
-  }
+  replyPermissions(out, rules, rules.roles.length > 0 ? 3 : 2, () => {
+    bulk(out, 'flags')
+    bulks(out, rules.flags, 'set')
+    bulk(out, 'passwords')
+    bulks(out, [...(rules.passwords ?? [])])
+  })
+  if (rules.roles.length === 0) return
+  bulk(out, 'roles')
+  bulks(out, rules.roles)
 }
 
 function cat(c: Context): void {
@@ -135,6 +106,8 @@ function load(c: Context): void {
   if (file === null) return c.fail(NO_FILE)
   const users = readUsers(file, c.engine.table, c.engine.users.grantsChannels)
   if (typeof users === 'string') return c.fail(`ERR ${file.path}: ${users}; no user was changed`)
+  const refusal = users.some(isRole) ? levelRefusal(c.engine, 'A role') : null
+  if (refusal !== null) return c.fail(refusal)
   changeUsers(c, () => users)
 }
 
@@ -143,15 +116,21 @@ function save(c: Context): void {
   const file = host.usersFile
   if (file === null) return c.fail(NO_FILE)
   const reply = c.defer()
-  file.write(users.all.map((user) => `${userLine(user)}\n`).join(''), (error) => {
-    if (error === null) users.onSettled?.(users.all.map(({name}) => name))
-    reply(okUnless(error && `ERR ${file.path}: ${error.message}`))
-  })
+  file.write(
+    userLines(users)
+      .map((line) => `${line}\n`)
+      .join(''),
+    (error) => {
+      if (error === null) users.onSettled?.([...users.roles, ...users.all].map(({name}) => name))
+      reply(okUnless(error && `ERR ${file.path}: ${error.message}`))
+    },
+  )
 }
 
 export const ACL_COMMAND: CommandSpec = withSubcommands(ACL_SPEC, {
   ...{setuser, getuser, deluser, cat, genpass, log: aclLog, dryrun, load, save},
-  list: (c) => bulks(c.out, c.engine.users.all.map(userLine)),
+  ...ROLE_HANDLERS,
+  list: (c) => bulks(c.out, userLines(c.engine.users)),
   users: (c) =>
     bulks(
       c.out,

@@ -5,6 +5,7 @@ import type {ArgumentSpec, CommandFlag, CommandSpec} from '../../../execution/co
 const {spec} = specsOf('server')
 
 const USER = text('username')
+const ROLE = text('rolename')
 
 function sub(
   name: string,
@@ -13,7 +14,10 @@ function sub(
   summary: string,
   args: readonly ArgumentSpec[] = [],
 ): CommandSpec {
-  return spec(name, arity, flags, name === 'dryrun' ? '7.0.0' : '6.0.0', {summary, args})
+  return spec(name, arity, flags, name === 'dryrun' ? '7.0.0' : name.includes('role') ? '9.2.0' : '6.0.0', {
+    summary,
+    args,
+  })
 }
 
 export const ACL_SPEC: CommandSpec = {
@@ -22,6 +26,13 @@ export const ACL_SPEC: CommandSpec = {
     sub('setuser', -3, ADMIN, 'Creates or changes a user with these rules.', [USER, optional(many(text('rule')))]),
     sub('getuser', 3, ADMIN, 'Returns the rules of a user.', [USER]),
     sub('deluser', -3, ADMIN, 'Deletes users and closes their connections.', [many(USER)]),
+    sub('setrole', -3, ADMIN, 'Creates or changes a role, which users get by the rule role=NAME.', [
+      ROLE,
+      optional(many(text('rule'))),
+    ]),
+    sub('getrole', 3, ADMIN, 'Returns the rules and the users of a role.', [ROLE]),
+    sub('delrole', -3, ADMIN, 'Deletes roles that no user has.', [many(ROLE)]),
+    sub('roles', 2, ADMIN, 'Returns the names of all roles.'),
     sub('list', 2, ADMIN, 'Returns each user with its rules, as a line.'),
     sub('users', 2, ADMIN, 'Returns the names of all users.'),
     sub('whoami', 2, NO_SCRIPT, 'Returns the user of this connection.'),

@@ -2,7 +2,7 @@
 import {hashBytes} from '../../keyspace/hash.ts'
 import {TYPE_HASH, isLarge} from '../../keyspace/node.ts'
 import {TableType} from '../table-type.ts'
-import {expireField, expireHash} from './field-expiry.ts'
+import {expirePart, expireAllParts} from '../part-expiry.ts'
 import {ForeignHash} from './hash-foreign.ts'
 import type {Change} from '../../../../record/codec.ts'
 import type {KeyType} from '../type.ts'
@@ -33,10 +33,10 @@ export class HashType extends TableType<HashStore> implements KeyType {
   }
 
   override expire(effects: ExpiryEffects, bucket: number, node: number, name: Buffer): number {
-    return expireField(effects, this.store, bucket, node, name, 0, name.length)
+    return expirePart(effects, this.store, bucket, node, name, 0, name.length)
   }
 
   override expireAll(effects: ExpiryEffects, bucket: number, node: number): void {
-    expireHash(effects, this.store, bucket, node)
+    expireAllParts(effects, this.store, bucket, node)
   }
 }

@@ -9,7 +9,7 @@ import {readMember} from '../set/set-part.ts'
 import {SCORE_BYTES, aimAtMember} from '../sorted-set/member-record.ts'
 import {fieldsValue} from '../stream/fields.ts'
 import {recordedHead} from '../stream/head.ts'
-import {NUMBERS_OF_HASH, PartName, firstNumber} from '../stream/part-name.ts'
+import {NOBODY, PartName, firstNumber} from '../stream/part-name.ts'
 import {PART_OF_STREAM, consumerValue, groupValue, pendingValue} from '../stream/part-value.ts'
 import {SCANNED_BYTES} from '../../../../json/meter.ts'
 import {LABEL_GAP, PIECE_BYTES, PieceCutter} from '../../../../json/text/pieces.ts'
@@ -33,7 +33,7 @@ class Numbers {
     const [text, first] = [name.toString('latin1', 0, 1024 * 1024), firstNumber(name)]
     const taken = this.#taken.get(first) ?? 0
     if (this.#names.has(text)) damaged('a stream has a group or consumer twice')
-    if (taken === NUMBERS_OF_HASH) throw new RdbError('unsupported', 'a stream has too many groups or consumers')
+    if (taken === NOBODY) throw new RdbError('unsupported', 'a stream has too many groups or consumers')
     this.#names.add(text)
     this.#taken.set(first, taken + 1)
     return first + taken
@@ -84,8 +84,8 @@ export class ChangeSink implements rdb.ValueSink {
     this.#give(OP_PART_SET, buf, off, len, NO_EXPIRY)
   }
 
-  member({buf, off, len}: Span): void {
-    readMember(this.#change, buf, off, len)
+  member({buf, off, len}: Span, expireAt: number): void {
+    readMember(this.#change, buf, off, len, expireAt)
     this.#visit(this.#change)
   }
 
@@ -149,8 +149,9 @@ export class ChangeSink implements rdb.ValueSink {
     this.#giveOfStream(NAME.group(stream.group), groupValue(group))
   }
 
-  consumer(consumer: rdb.StreamConsumer): void {
+  consumer(consumer: rdb.StreamConsumer | null): void {
     const stream = this.#stream!
+    if (consumer === null) return void (stream.consumer = NOBODY)
     stream.consumer = stream.consumers.next(consumer.name)
     this.#giveOfStream(NAME.consumer(stream.group, stream.consumer), consumerValue(consumer))
   }

@@ -1,6 +1,6 @@
 /**
  * Writes a value as RDB, in steps. It uses only the plain types that Redis 7.0 and every later Redis and Valkey read,
- * except for a hash whose fields expire and the types of modules.
+ * except for a hash or set whose parts expire, and the types of modules.
  *
  * The value must not change meanwhile, since counts are written before what they count. Its node may move between
  * steps.
@@ -58,7 +58,17 @@ export class ValueWriter {
   /** The lowest RDB version that supports the type in which this value is written. */
   get version(): number {
     const {dialect} = this.#options
-    return dialect === null || this.earliestExpiry === NO_EXPIRY ? rdb.VERSION_PORTABLE : rdb.versionOfDialect(dialect)
+    if (dialect === null || this.earliestExpiry === NO_EXPIRY) return rdb.VERSION_PORTABLE
+    return this.isSet ? rdb.VERSION_REDIS_MEMBER_EXPIRY : rdb.versionOfDialect(dialect)
+  }
+
+  /** Only Redis has a form for a set whose members expire, so that is written in either dialect. */
+  get isSet(): boolean {
+    return this.type === rdb.TYPE_SET || this.type === rdb.TYPE_SET_EXPIRING
+  }
+
+  get #hasTimesOfRedis(): boolean {
+    return this.type === rdb.TYPE_HASH_EXPIRING || this.type === rdb.TYPE_SET_EXPIRING
   }
 
   *survey(): Reading {
@@ -73,7 +83,8 @@ export class ValueWriter {
       else this.earliestExpiry = Math.min(this.earliestExpiry, at)
     })
     if (this.version === rdb.VERSION_PORTABLE) return
-    this.type = dialect === 'redis' ? rdb.TYPE_HASH_EXPIRING : rdb.TYPE_HASH_EXPIRING_22
+    if (this.isSet) this.type = rdb.TYPE_SET_EXPIRING
+    else this.type = dialect === 'redis' ? rdb.TYPE_HASH_EXPIRING : rdb.TYPE_HASH_EXPIRING_22
   }
 
   /** Writes the value's body, which follows the type byte and, in an RDB file, the key. */
@@ -81,7 +92,7 @@ export class ValueWriter {
     if (this.type === rdb.TYPE_STRING) return yield* this.#writeString(out)
     if (this.type === rdb.TYPE_MODULE) return yield* writeModuleValue(this.#keyspace.types, this.#find, out)
     if (this.type === rdb.TYPE_STREAM_2) return yield* writeStream(this.#keyspace, this.#find, out)
-    if (this.type === rdb.TYPE_HASH_EXPIRING) out.int64(this.#earliestForRedis)
+    if (this.#hasTimesOfRedis) out.int64(this.#earliestForRedis)
     out.length(this.count)
     yield* this.#walk((part) => {
       if (part.at > this.#options.expiredAt) this.#writePart(out, part)
@@ -94,12 +105,12 @@ export class ValueWriter {
 
   #writePart(out: RdbOutput, {part, partOff, partLen, value, valueOff, valueLen, at}: Change): void {
     const {type} = this
-    if (type === rdb.TYPE_HASH_EXPIRING)
+    if (this.#hasTimesOfRedis)
       out.length(at === NO_EXPIRY ? 0 : Math.min(at, REDIS_FIELD_EXPIRY_MAX) - this.#earliestForRedis + 1)
     if (type !== rdb.TYPE_LIST) out.string(part, partOff, partLen)
     // kv and RDB both store a score as a little-endian double, so its bytes are copied unchanged.
     if (type === rdb.TYPE_ZSET) out.raw(value, valueOff, valueLen)
-    else if (type !== rdb.TYPE_SET) out.string(value, valueOff, valueLen)
+    else if (!this.isSet) out.string(value, valueOff, valueLen)
     if (type === rdb.TYPE_HASH_EXPIRING_22) out.int64(at === NO_EXPIRY ? -1 : at)
   }
 

@@ -86,14 +86,14 @@ function* writeGroup(streams: StreamStore, find: () => number, group: Group, out
     out.int64(time)
     out.length(deliveries)
   })
-  out.length(groups.countConsumers(find(), number))
-  for (
-    let one = groups.consumerFrom(find(), number, 0);
-    one;
-    one = groups.consumerFrom(find(), number, one.number + 1)
-  ) {
-    out.string(one.name)
-    out.int64(one.seen)
-    yield* writePending(one, ({id}) => out.rawId(id))
+  function* writeConsumer(consumer: Consumer): Reading {
+    out.string(consumer.name)
+    out.int64(consumer.seen)
+    yield* writePending(consumer, ({id}) => out.rawId(id))
   }
+  const standIn = groups.standIn(find(), number)
+  const from = (first: number): Consumer | null => groups.consumerFrom(find(), number, first)
+  out.length(groups.countConsumers(find(), number) + Number(standIn !== null))
+  if (standIn !== null) yield* writeConsumer(standIn)
+  for (let one = from(0); one; one = from(one.number + 1)) yield* writeConsumer(one)
 }

@@ -36,16 +36,25 @@ export interface Source {
   readonly count: number
 }
 
+interface Place {
+  readonly keyspace: Keyspace
+  readonly bucket: number
+  /** Members that expire at this time or before are left out. */
+  readonly expiredAt: number
+}
+
 export class CombinedSets {
   isDone: boolean
   readonly #keyspace: Keyspace
   readonly #bucket: number
+  readonly #expiredAt: number
   readonly #how: number
   readonly #sources: readonly Source[]
   /** The number of sources that are walked, starting with the first. The others are only used for lookups. */
   readonly #walked: number
   readonly #excludes: boolean
   readonly #keep: Change | null
+  readonly #isStored: boolean
   /** A large set that collects the result's members, or 0 if they are not kept. */
   #found = 0
   /** For a difference that walks all sets, the members to exclude, as a large set outside the index. Otherwise 0. */
@@ -63,9 +72,10 @@ export class CombinedSets {
    * If `keep` is given, the result is collected in a large set for the key that it names. Pass null if the result need
    * not be stored.
    */
-  constructor(keyspace: Keyspace, bucket: number, how: number, sources: readonly Source[], keep: Change | null) {
+  constructor({keyspace, bucket, expiredAt}: Place, how: number, sources: readonly Source[], keep: Change | null) {
     this.#keyspace = keyspace
     this.#bucket = bucket
+    this.#expiredAt = expiredAt
     this.#how = how
     const ordered = inOrder(how, sources)
     const excludes = how === DIFFERENCE && isCheaperToExclude(ordered)
@@ -73,6 +83,7 @@ export class CombinedSets {
     this.#walked = how === UNION || excludes ? ordered.length : Math.min(1, ordered.length)
     this.isDone = this.#walked === 0 || (how !== UNION && ordered[0]!.count === 0)
     this.#excludes = excludes
+    this.#isStored = keep !== null
     this.#keep = this.isDone ? null : (keep ?? (how === UNION ? this.#temporaryName() : null))
   }
 
@@ -190,8 +201,22 @@ export class CombinedSets {
 
   readonly #take: PartVisitor = (member) => {
     this.#cost += 1 + member.partLen / BYTES_PER_COST
-    if (this.isDone || !this.#belongs(member)) return
-    if (this.#found === 0 || this.#keyspace.types.sets.add(this.#found, member)) this.#visit(member)
+    if (this.isDone || member.at <= this.#expiredAt) return
+    if (this.#belongs(member) && (this.#found === 0 || this.#collect(member))) this.#visit(member)
+  }
+
+  /**
+   * Returns true if the member is new. As in Redis, a member of a stored union has the latest of the expiries that it
+   * has in some sets, and one of an intersection the earliest.
+   */
+  #collect(member: Change): boolean {
+    const {sets} = this.#keyspace.types
+    const {part, partOff, partLen} = member
+    if (!this.#isStored) member.at = NO_EXPIRY
+    const hasExpiry =
+      sets.expiring(this.#found) > 0 && sets.has(this.#found, part, partOff, partLen) && sets.expireAt !== NO_EXPIRY
+    if (hasExpiry && (member.at === NO_EXPIRY || member.at < sets.expireAt)) return false
+    return sets.add(this.#found, member)
   }
 
   #belongs(member: Change): boolean {
@@ -199,10 +224,12 @@ export class CombinedSets {
     if (this.#excluded !== 0) return this.#isLeft(member)
     const {part, partOff, partLen} = member
     const isWanted = this.#how === INTERSECTION
-    const sources = this.#sources
+    const [sources, {sets}] = [this.#sources, this.#keyspace.types]
     for (let i = 1; i < sources.length; i++) {
       this.#cost++
-      if (this.#keyspace.types.sets.has(this.#nodeOf(i), part, partOff, partLen) !== isWanted) return false
+      if ((sets.has(this.#nodeOf(i), part, partOff, partLen) && sets.expireAt > this.#expiredAt) !== isWanted)
+        return false
+      if (isWanted && sets.expireAt < member.at) member.at = sets.expireAt
     }
     return true
   }
@@ -217,6 +244,7 @@ export class CombinedSets {
     const last = this.#walked - 1
     this.#cost++
     if (this.#at === last) return !sets.has(this.#excluded, part, partOff, partLen)
+    member.at = NO_EXPIRY
     if (sets.has(this.#nodeOf(last), part, partOff, partLen)) sets.add(this.#excluded, member)
     return false
   }

@@ -1,6 +1,6 @@
 /**
- * Writes a set to another server, and compares it there. The commands are `DEL key`, `SADD key member ...`, `PEXPIREAT
- * key ms`.
+ * Writes a set to another server, and compares it there. The commands are `DEL key`, `SADD key member ...`, `SPEXPIREAT`
+ * for members that expire, and `PEXPIREAT key ms`.
  */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
@@ -13,6 +13,11 @@ import type {KeyType} from '../type.ts'
 /** The assumed size of a member, so that `weight` need not read the set. */
 const MEMBER_BYTES = 32
 
+interface Member {
+  readonly name: Buffer
+  readonly at: number
+}
+
 export class ForeignSet implements ForeignType {
   readonly countedAs = 'sets'
   readonly #memory: Memory
@@ -23,30 +28,44 @@ export class ForeignSet implements ForeignType {
     this.#type = type
   }
 
-  *write({key, node, expireAt}: OwnKey, _server: ForeignServer, isFresh: boolean): Dialogue<Written> {
-    let [bytes, fields] = [key.length, 0]
+  *write({key, node, expireAt}: OwnKey, server: ForeignServer, isFresh: boolean): Dialogue<Written> {
+    const leftOut: string[] = []
+    let [bytes, fields, expiredFields] = [key.length, 0, 0]
     if (!isFresh) yield ['DEL', key]
-    for (const members of this.#chunks(node)) {
-      yield ['SADD', key, ...members]
-      fields += members.length
-      for (const {length} of members) bytes += length
+    for (const chunk of this.#chunks(node)) {
+      const live = chunk.filter(({at}) => at > server.now())
+      const kept = live.filter(({at}) => at === NO_EXPIRY || server.hasMemberExpiry)
+      if (kept.length < live.length)
+        leftOut.push(...live.flatMap(({name, at}) => (at === NO_EXPIRY ? [] : name.toString())))
+      if (kept.length > 0) yield ['SADD', key, ...kept.map(({name}) => name)]
+      for (const [at, members] of Map.groupBy(kept, (member) => member.at))
+        if (at !== NO_EXPIRY) yield ['SPEXPIREAT', key, at, 'MEMBERS', members.length, ...members.map(({name}) => name)]
+      expiredFields += chunk.length - live.length
+      fields += kept.length
+      for (const {name} of kept) bytes += name.length
     }
-    if (expireAt !== NO_EXPIRY) yield ['PEXPIREAT', key, expireAt]
-    return {isWritten: true, bytes, fields, expiredFields: 0, leftOut: []}
+    if (fields > 0 && expireAt !== NO_EXPIRY) yield ['PEXPIREAT', key, expireAt]
+    return {isWritten: fields > 0, bytes, fields, expiredFields, leftOut}
   }
 
-  *compare({key, node}: OwnKey): Dialogue<Compared> {
-    const isThere = true
+  *compare({key, node}: OwnKey, server: ForeignServer, since: number): Dialogue<Compared> {
     const count = yield ['SCARD', key]
-    if (count === OTHER_TYPE) return {difference: 'it is not a set', isThere}
-    const wanted = this.#type.parts!.count(node)
-    if (Number(count) !== wanted) return {difference: `it has ${String(count)} members, not ${wanted}`, isThere}
-    for (const members of this.#chunks(node)) {
-      const found = yield ['SMISMEMBER', key, ...members]
-      const missing = members.findIndex((_, i) => !Array.isArray(found) || Number(found[i]) !== 1)
-      if (missing >= 0) return {difference: `its member ${members[missing]!.toString()} is missing`, isThere}
+    if (count === OTHER_TYPE) return {difference: 'it is not a set', isThere: true}
+    let [least, most] = [0, 0]
+    let missing: Member | undefined
+    for (const chunk of this.#chunks(node)) {
+      const members = chunk.filter(({at}) => at > since && (at === NO_EXPIRY || server.hasMemberExpiry))
+      if (members.length === 0) continue
+      const found = yield ['SMISMEMBER', key, ...members.map(({name}) => name)]
+      const now = server.now()
+      missing ??= members.find(({at}, i) => at > now && (!Array.isArray(found) || Number(found[i]) !== 1))
+      most += members.length
+      least += members.filter(({at}) => at > now).length
     }
-    return {isThere}
+    const isThere = least > 0
+    if (most > 0 && (Number(count) < least || Number(count) > most))
+      return {difference: `it has ${String(count)} members, not ${least}`, isThere}
+    return missing ? {difference: `its member ${missing.name.toString()} is missing`, isThere} : {isThere}
   }
 
   weight(node: number): number {
@@ -54,30 +73,30 @@ export class ForeignSet implements ForeignType {
   }
 
   /** Yields the members in chunks that keep each request bounded in size, unless one member alone exceeds the bound. */
-  *#chunks(node: number): Generator<Buffer[]> {
-    let chunk: Buffer[] = []
+  *#chunks(node: number): Generator<Member[]> {
+    let chunk: Member[] = []
     let bytes = 0
     for (let cursor = 0; ;) {
-      const some: Buffer[] = []
+      const some: Member[] = []
       cursor = scanParts(
         this.#memory,
         this.#type,
         node,
         cursor,
         REPLAY_CHUNK_FIELDS_MAX,
-        ({part, partOff, partLen}) => {
-          some.push(part.subarray(partOff, partOff + partLen))
+        ({part, partOff, partLen, at}) => {
+          some.push({name: part.subarray(partOff, partOff + partLen), at})
         },
       )
       for (const member of some) {
-        const isFull = chunk.length === REPLAY_CHUNK_FIELDS_MAX || bytes + member.length > REPLAY_CHUNK_BYTES_MAX
+        const isFull = chunk.length === REPLAY_CHUNK_FIELDS_MAX || bytes + member.name.length > REPLAY_CHUNK_BYTES_MAX
         if (chunk.length > 0 && isFull) {
           yield chunk
           chunk = []
           bytes = 0
         }
         chunk.push(member)
-        bytes += member.length
+        bytes += member.name.length
       }
       if (cursor === 0) break
     }

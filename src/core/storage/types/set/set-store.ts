@@ -2,7 +2,8 @@
  * Stores sets: keys whose value is a collection of distinct members.
  *
  * A small set is packed in its key's node (set-packed.ts). A large one has a node for each member in a table (dict.ts),
- * to whose descriptor the key's node points; it stays large. Writers return the set's node, which may have moved.
+ * to whose descriptor the key's node points; it stays large. A member with an expiry makes a set large.
+ * Writers return the set's node, which may have moved.
  *
  * Hot path: `has` and `apply`; they allocate nothing.
  */
@@ -17,6 +18,7 @@ import {
   TYPE_PART,
   TYPE_SET,
   blockBytes,
+  expireAt,
   flagsOfType,
   isKeyOf,
   isLarge,
@@ -33,14 +35,19 @@ import {
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
 import {KIND_FIXED, KIND_NODES} from '../../keyspace/memory.ts'
 import {PackedSets} from './set-packed.ts'
-import {readMember} from './set-part.ts'
+import {EVENT_SET} from '../../changes/events.ts'
+import {PART_OF_SET, readMember} from './set-part.ts'
 import type {Dict} from '../../keyspace/dict.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
 export class SetStore {
+  readonly deletion = {op: OP_PART_DELETE, type: PART_OF_SET}
+  readonly expired = {kind: EVENT_SET, event: 'sexpired'}
   readonly packed: PackedSets
+  /** The expiry of the member that `has` has found last, in Unix ms, or NO_EXPIRY. */
+  expireAt = NO_EXPIRY
   /**
    * A caller sets this when `has` has just returned false for the member that its next change adds. That change then
    * skips the lookup.
@@ -69,16 +76,25 @@ export class SetStore {
     return this.#dict.count(tableOf(this.#memory, node))
   }
 
+  /** The number of members that have an expiry. */
+  expiring(node: number): number {
+    return isLarge(this.#memory, node) ? this.#dict.expiring(tableOf(this.#memory, node)) : 0
+  }
+
+  /** True also for a member that has expired. */
   has(node: number, member: Buffer, from: number, length: number): boolean {
+    this.expireAt = NO_EXPIRY
     if (!isLarge(this.#memory, node)) return this.packed.has(node, member, from, length)
-    return this.#find(node, member, from, length) !== 0
+    const found = this.#find(node, member, from, length)
+    if (found !== 0) this.expireAt = expireAt(this.#memory, found)
+    return found !== 0
   }
 
   /** See `KeyType.read`. */
   read(node: number, part: Change): boolean {
     const {part: member, partOff, partLen} = part
     if (!this.has(node, member, partOff, partLen)) return false
-    readMember(part, member, partOff, partLen)
+    readMember(part, member, partOff, partLen, this.expireAt)
     return true
   }
 
@@ -105,7 +121,7 @@ export class SetStore {
     this.isNew = false
     let set = node === 0 ? this.packed.make(change) : node
     if (!isLarge(this.#memory, set)) {
-      const added = this.packed.add(change, set, isNew)
+      const added = change.at === NO_EXPIRY ? this.packed.add(change, set, isNew) : 0
       if (added !== 0) return added
       set = this.#enlarge(change.bucket, set)
     } else if (isNew) {
@@ -214,25 +230,42 @@ export class SetStore {
     this.#dict.setOwner(table, set)
   }
 
-  /** Adds a member to a large set, whose own node does not move. Returns false if the member already existed. */
+  /**
+   * Adds a member to a large set, whose own node does not move. If the member exists, only sets its expiry and returns
+   * false.
+   */
   add(set: number, change: Change): boolean {
-    if (this.#find(set, change.part, change.partOff, change.partLen) !== 0) return false
-    this.#insert(set, change, this.#hash)
-    return true
+    const found = this.#find(set, change.part, change.partOff, change.partLen)
+    if (found === 0) this.#insert(set, change, this.#hash)
+    else if (expireAt(this.#memory, found) !== change.at) this.#replace(set, found, change)
+    return found === 0
   }
 
   #hashOf({part, partOff, partLen}: Change): number {
     return this.#keyspace.hash(part, partOff, partLen)
   }
 
-  #insert(set: number, {part, partOff, partLen}: Change, hash: number): void {
+  #insert(set: number, change: Change, hash: number): void {
+    const member = this.#allocMember(set, change)
+    this.#dict.insert(tableOf(this.#memory, set), member, hash)
+    if (change.at !== NO_EXPIRY) this.#keyspace.wheel.link(member)
+  }
+
+  #replace(set: number, old: number, change: Change): void {
+    const member = this.#allocMember(set, change)
+    this.#dict.replace(tableOf(this.#memory, set), old, member)
+    this.#keyspace.release(old)
+    if (change.at !== NO_EXPIRY) this.#keyspace.wheel.link(member)
+  }
+
+  #allocMember(set: number, {part, partOff, partLen, at}: Change): number {
     const memory = this.#memory
-    const table = tableOf(memory, set)
-    const flags = FLAG_PLAIN | flagsOfType(TYPE_PART)
+    const flags = FLAG_PLAIN | flagsOfType(TYPE_PART) | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
     const node = memory.alloc(blockBytes(flags, partLen, 0), KIND_NODES)
-    writeHead(memory, node, flags, partLen, 0, table)
+    writeHead(memory, node, flags, partLen, 0, tableOf(memory, set))
+    if (at !== NO_EXPIRY) setExpireAt(memory, node, at)
     writeBytes(memory, node, keyOffset(memory, node), part, partOff, partLen)
-    this.#dict.insert(table, node, hash)
+    return node
   }
 
   #find(node: number, member: Buffer, from: number, length: number): number {
@@ -242,6 +275,7 @@ export class SetStore {
 
   #readNode(member: number, part: Change): void {
     const memory = this.#memory
-    readMember(part, pageBytes(memory, member), keyOffset(memory, member), keyLength(memory, member))
+    const at = expireAt(memory, member)
+    readMember(part, pageBytes(memory, member), keyOffset(memory, member), keyLength(memory, member), at)
   }
 }

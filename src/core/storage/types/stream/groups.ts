@@ -9,6 +9,7 @@ import {
   GROUPS,
   GROUP_AT,
   KIND_AT,
+  NOBODY,
   NUMBERS_OF_HASH,
   OF_CONSUMER,
   OF_CONSUMER_PENDING,
@@ -117,12 +118,22 @@ export class GroupReader {
   }
 
   /**
-   * The name of the consumer with this number. Empty if the consumer is missing, which can happen only after a gap in a
-   * log.
+   * The name of the consumer with this number. Empty for NOBODY, and for a consumer that is missing after a gap in a log.
    */
   nameOf(node: number, group: number, number: number): Buffer {
     const consumer = this.consumerFrom(node, group, number)
     return consumer?.number === number ? consumer.name : Buffer.alloc(0)
+  }
+
+  /**
+   * A consumer for the group's entries that XNACK gave back, for formats and servers in which every entry needs one. Null
+   * if there are no such entries.
+   */
+  standIn(node: number, group: number): Consumer | null {
+    if (this.countPending(node, group, NOBODY) === 0) return null
+    let name = Buffer.alloc(0)
+    while (this.consumer(node, group, name) !== null) name = Buffer.alloc(name.length + 1, ' ')
+    return {number: NOBODY, name, seen: 0, active: -1}
   }
 
   *#consumersFrom(node: number, group: number, number: number): Generator<Consumer> {
@@ -173,6 +184,6 @@ export class GroupReader {
       if (number !== free) break
       free++
     }
-    return free < first + NUMBERS_OF_HASH ? free : -1
+    return free < first + NOBODY ? free : -1
   }
 }

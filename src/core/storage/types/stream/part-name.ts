@@ -36,6 +36,8 @@ export const CONSUMER_PENDING_ID_AT = 10
 
 /** The number of distinct group or consumer numbers that are available to names with the same hash. */
 export const NUMBERS_OF_HASH = 0x10000
+/** The consumer number of the pending entries that XNACK gave back. No consumer has it. */
+export const NOBODY = NUMBERS_OF_HASH - 1
 
 export class PartName {
   readonly bytes = Buffer.alloc(NAME_BYTES_MAX)

@@ -87,7 +87,8 @@ export class ForeignStream implements ForeignType {
     const {name, lastId, entriesRead} = group
     const create = ['XGROUP', 'CREATE', key, name, formatId(lastId)]
     yield* sendOnce([...create, 'ENTRIESREAD', String(entriesRead)], 'BUSYGROUP', create)
-    for (const consumer of this.#store.groups.consumers(node, group.number)) {
+    const {groups} = this.#store
+    for (const consumer of groups.consumers(node, group.number).concat(groups.standIn(node, group.number) ?? [])) {
       yield ['XGROUP', 'CREATECONSUMER', key, name, consumer.name]
       for (const {id, time, deliveries} of this.#pending(node, group, consumer)) {
         const how = ['TIME', time, 'RETRYCOUNT', String(deliveries), 'FORCE', 'JUSTID']
