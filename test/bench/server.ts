@@ -89,7 +89,8 @@ export class Server {
     const outputPath = join(this.#folder.path, OUTPUT_FILE)
     const output = openSync(outputPath, 'w')
     const words = ['-c', this.#options.cores ?? SERVER_CORE, this.program.path, ...this.#args()]
-    const env = {...process.env, ...this.#options.env}
+    // An older kv has no such flag, and needs none.
+    const env = {...process.env, ...(!this.#options.hasLog && {KV_MEMORY_ONLY: 'yes'}), ...this.#options.env}
     const child = (this.#child = spawn('taskset', words, {env, stdio: ['ignore', output, output]}))
     closeSync(output)
     running.add(child)

@@ -130,8 +130,6 @@ describe('bytes that are wrong', () => {
   const TERABYTE = [0x81, 0, 0, 1, 0, 0, 0, 0, 0]
 
   test.each([
-    ['version', fileOf('REDIS0015')],
-    ['version', fileOf('VALKEY081')],
     ['version', fileOf('REDIS0080')],
     ['checksum', bytesOf('REDIS0009', 255, 'checksum')],
     ['none', bytesOf('REDIS0009', 255, Buffer.alloc(8))],

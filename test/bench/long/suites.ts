@@ -98,8 +98,20 @@ const SERVER_SUITES: readonly Suite[] = [
   {
     name: 'n / 200 users',
     data: ['acl setuser u# on >p# ~t#:* +@all -@dangerous'],
-    each: ['acl getuser u#', 'acl dryrun u# get t#:k', 'acl setuser u# >other', 'acl deluser u#'],
-    once: ['acl list', 'acl users', 'acl setuser new [~p#]', 'acl deluser [u#]'],
+    each: [
+      'acl getuser u#',
+      'acl dryrun u# get t#:k',
+      'acl setuser u# >other',
+      'acl deluser u#',
+      'acl setrole r# +get | acl delrole r#',
+    ],
+    once: [
+      'acl setrole r +get | acl getrole r | acl roles',
+      'acl list',
+      'acl users',
+      'acl setuser new [~p#]',
+      'acl deluser [u#]',
+    ],
     divisor: 200,
   },
   {

@@ -54,6 +54,7 @@ const LIST: Suite = {
   data: ['rpush k [@]'],
   each: [
     ...['llen k', 'lindex k #', 'lrange k # #', 'lset k HALF v', 'lpush k v | lpop k', 'rpush k v | rpop k'],
+    ...['lmovem k k left right count 5 obo', 'blmovem k k left right 1 exactly 5 bulk'],
     ...['lmove k k left right', 'rpoplpush k k', 'blmove k k left right 1', 'brpoplpush k k 1', 'ltrim k 1 -1'],
     ...['lpush k v | lrem k 1 v', 'lpush k v | linsert k after v w', 'blpop k 1', 'brpop k 1', ...ANY_KEY],
   ],
@@ -76,7 +77,10 @@ const SET: Suite = {
   each: [
     ...['sismember k m#', 'scard k', 'srandmember k', 'srandmember k 5', 'sscan k #', 'sinter k small'],
     ...['sdiff small k', 'sintercard 2 k other limit 5', 'sadd k new#', 'srem k m#', 'smove k other m#', 'spop k'],
-    ...['spop k 5', ...ANY_KEY],
+    ...['spop k 5', 'sunioncard 2 k other limit 5', 'sdiffcard 2 small k', ...ANY_KEY],
+    ...['saddex k ex 9999', 'sexpire k 9999', 'spexpire k 9999000', `sexpireat k ${LATER}`, `spexpireat k ${LATER}000`]
+      .concat(['sttl k', 'spttl k', 'sexpiretime k', 'spexpiretime k', 'spersist k'])
+      .map((head) => `${head} members 1 m#`),
   ],
   once: [
     ...['smembers k', 'smismember k [m#]', 'srandmember k HALF', 'sscan k 0 count N', 'sort_ro k alpha'],
@@ -93,6 +97,7 @@ const SORTED_SET: Suite = {
     ...['zscore k m#', 'zcard k', 'zcount k 0 #', 'zlexcount lex - (m#', 'zrank k m#', 'zrevrank k m#', 'zscan k #'],
     ...['zrandmember k', 'zrandmember k 5', 'zrange k # #', 'zrangebyscore k -inf +inf limit # 1', 'zinter 2 k small'],
     ...['zdiff 2 small k', 'zadd k # new#', 'zincrby k 5 m#', 'zrem k m#', 'zremrangebyrank k HALF HALF'],
+    ...['zmove k new min', 'bzmove k new max 1', 'zmovemember k new members 1 m#'],
     ...['zremrangebyscore k # #', 'zpopmin k', 'zpopmax k', 'bzpopmin k 1', 'bzpopmax k 1', ...ANY_KEY],
   ],
   once: [
@@ -131,6 +136,7 @@ const STREAM: Suite = {
     ...['xlen k', 'xrange k # + count 1', 'xrevrange k # - count 1', 'xread count 1 streams k #', 'xinfo stream k'],
     ...['xinfo groups k', 'xinfo consumers k g', 'xinfo stream k full', 'xpending k g', 'xpending k g # + 1 c'],
     ...['xreadgroup group fresh c count 1 streams k >', 'xreadgroup group g c count 1 streams k #', 'xack k g #-1'],
+    'xnack k g fail ids 1 #-1',
     ...['xclaim k g d 0 #-1', 'xautoclaim k g d 0 # count 1', 'xdel k #-1', 'xdelex k acked ids 1 #-1'],
     ...['xackdel k g ids 1 #-1', 'xgroup setid k fresh #', 'xadd k maxlen N * f v', 'xtrim k maxlen N'],
     ...['xsetid k 9999999999999-1', ...ANY_KEY],

@@ -67,14 +67,10 @@ interface Stream {
   readonly groups: {'entries-read': number | null; consumers: {name: string}[]}[]
 }
 
-/**
- * Two things that only Redis 8 does, and kv does as 7.0 (docs/redis-files.md). An entry that XNACK gave back has no
- * consumer there, and one with an empty name in kv. And it lowers an ENTRIESREAD that is more than the stream ever had.
- */
+/** Redis 8 lowers an ENTRIESREAD that is more than the stream ever had. kv does as 7.0 (docs/redis-files.md). */
 function withoutRedis8(content: Content): Content {
   for (const [type, , stream] of Object.values(content) as [string, number, Stream][]) {
     for (const group of type === 'stream' ? stream.groups : []) {
-      group.consumers = group.consumers.filter(({name}) => name !== '')
       group['entries-read'] &&= Math.min(group['entries-read'], stream['entries-added'])
     }
   }

@@ -96,10 +96,7 @@ test.each([
   ['XADD s IDMP p i 1-0 a 1', 'XADD s 1-0 a 1'],
   ['XADD s NOMKSTREAM MAXLEN = 2 IDMPAUTO p 1-0 a 1', 'XADD s NOMKSTREAM MAXLEN = 2 1-0 a 1'],
   ['XADD s 1-0 IDMP 1', 'XADD s 1-0 IDMP 1'],
-  [
-    'XNACK s g FAIL IDS 2 1-0 2-0 RETRYCOUNT 4 FORCE',
-    'XCLAIM s g  0 1-0 2-0 TIME 0 JUSTID KVNACK 0 RETRYCOUNT 4 FORCE',
-  ],
+  ['BITROAROP AND d a b', 'BITOP AND d a b'],
   ['XCFGSET s IDMP-DURATION 10', undefined],
 ])('%s of Redis 8 is rewritten', (line, wanted) => {
   const words = line.split(' ')
