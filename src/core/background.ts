@@ -85,7 +85,9 @@ export class Background {
     if (this.hasWork) engine.host.requestWork()
   }
 
-  /** Compresses again the values that were restored only to be read. An undo log points at nodes, so it prevents that. */
+  /**
+   * Compresses again the values that were restored only to be read. An undo log points at nodes, so it prevents that.
+   */
   endLoans(): void {
     const {keyspace, effects} = this.#engine
     if (keyspace.compressed.hasLoans && !effects.isTentative) keyspace.compressed.settle()

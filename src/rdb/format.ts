@@ -6,8 +6,8 @@
  *   payload:  type value | version u16 | CRC-64
  *
  * Both servers use the same format up to version 11. After that, Redis numbers its versions from 12 and Valkey from 80,
- * and they give different meanings to the types from 22 on and to the opcodes up to 243. A server gives each new encoding
- * a new type, so a file of any version can be read as long as kv knows its types and opcodes.
+ * and they give different meanings to the types from 22 on and to the opcodes up to 243. A server gives each new
+ * encoding a new type, so a file of any version can be read as long as kv knows its types and opcodes.
  */
 
 export const TYPE_STRING = 0

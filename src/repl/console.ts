@@ -30,7 +30,7 @@ import {complain, printReply, type Printer, type Printing} from './show/print-re
 import {nodesNote} from './show/show.ts'
 import {isStream, streamReplies} from '../cli/connection/stream.ts'
 import {parseLine, type Statement, type Word} from '../cli/input/command-line.ts'
-import {lackFor} from '../core/execution/command/missing-commands.ts'
+import {lackFor} from '../protocol/missing-commands.ts'
 import type {Session} from '../cli/exec/session/session.ts'
 import type {Catalogue, Found} from './catalogue.ts'
 

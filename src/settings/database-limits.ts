@@ -1,6 +1,6 @@
 /**
- * The value of the setting `database-limits`, which `kv database set` changes. It has a word `TAG:BYTES:POLICY` for each
- * database with a limit or a policy. The policy is empty if the database has the cluster's.
+ * The value of the setting `database-limits`, which `kv database set` changes. It has a word `TAG:BYTES:POLICY` for
+ * each database with a limit or a policy. The policy is empty if the database has the cluster's.
  */
 import {DATABASES_MAX} from '../constants.ts'
 import {LIMITS, type SettingValues} from './table.ts'

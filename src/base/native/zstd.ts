@@ -3,8 +3,8 @@
  *
  * The functions `zstdCompressSync` and `zstdDecompressSync` prepare the dictionary anew for each value, which takes
  * ten times as long as the value itself. So this file keeps one stream for each direction, and writes to its handle,
- * as those functions do. The handle is the same on every platform, but is no public API: test/base/native/zstd.test.ts fails
- * if it changes.
+ * as those functions do. The handle is the same on every platform, but is no public API: test/base/native/zstd.test.ts
+ * fails if it changes.
  */
 // eslint-disable-next-line no-restricted-imports -- The streams are only used synchronously, as pure functions.
 import {constants, createZstdCompress, createZstdDecompress, zstdCompressSync} from 'node:zlib'
@@ -62,8 +62,8 @@ export class Zstd {
   }
 
   /**
-   * Writes a value of `length` bytes to `out`. `frame[off, end)` has READ_HEAD_BYTES that this call overwrites, and then
-   * the blocks that `compress` has written.
+   * Writes a value of `length` bytes to `out`. `frame[off, end)` has READ_HEAD_BYTES that this call overwrites, and
+   * then the blocks that `compress` has written.
    */
   decompress(frame: Buffer, off: number, end: number, out: Buffer, at: number, length: number): void {
     const stream = (this.#decompressor ??= createZstdDecompress(this.#options) as unknown as Stream)

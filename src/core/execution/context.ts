@@ -173,7 +173,9 @@ export class Context {
     return node
   }
 
-  /** As `lookup`, for a command that replaces or deletes the value, or changes its expiry. It must not read the value. */
+  /**
+   * As `lookup`, for a command that replaces or deletes the value, or changes its expiry. It must not read the value.
+   */
   lookupKey(i: number, hash = this.#hashOf(i)): number {
     const node = this.peekKey(i, hash)
     if (node !== 0 && !this.session.isNoTouch) this.keyspace.usage.touch(node)

@@ -1,4 +1,6 @@
-/** The metrics of databases. A node counts the buckets that it is master of, so a sum over all nodes counts one copy. */
+/**
+ * The metrics of databases. A node counts the buckets that it is master of, so a sum over all nodes counts one copy.
+ */
 import {databaseFigures} from '../../core/execution/sizes/database-figures.ts'
 import type {Metric} from './metric.ts'
 

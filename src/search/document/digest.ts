@@ -1,6 +1,6 @@
 /**
- * A digest of a document's indexed values, so that a change of its other fields costs no indexing. It is two hashes with
- * the node's secret seed, which a writer cannot make collide on purpose.
+ * A digest of a document's indexed values, so that a change of its other fields costs no indexing. It is two hashes
+ * with the node's secret seed, which a writer cannot make collide on purpose.
  */
 import {SCANNED_BYTES, type Meter, type Work} from '../../json/meter.ts'
 import type {FieldValues} from './extract.ts'

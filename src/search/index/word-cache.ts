@@ -1,6 +1,7 @@
 /**
- * Remembers the terms that a word of a text has become in a segment. Most words are repeated, and a hit needs no string,
- * case folding, stemming or lookup. All indexes share the cache, so its size is fixed. No result or cost depends on it.
+ * Remembers the terms that a word of a text has become in a segment. Most words are repeated, and a hit needs no
+ * string, case folding, stemming or lookup. All indexes share the cache, so its size is fixed. No result or cost
+ * depends on it.
  *
  * An entry is | owner | length and reading | term | stem | the word's bytes |.
  *

@@ -94,8 +94,9 @@ class Completion {
   }
 
   /**
-   * Searches the entries `[from, to)`, which share their first `depth` bytes. `line` has Levenshtein's distance of those
-   * bytes to each start of the prefix. `editsSoFar` is the least distance of a shorter start of them to the whole prefix.
+   * Searches the entries `[from, to)`, which share their first `depth` bytes. `line` has Levenshtein's distance of
+   * those bytes to each start of the prefix. `editsSoFar` is the least distance of a shorter start of them to the whole
+   * prefix.
    */
   *#search(from: number, to: number, depth: number, line: readonly number[], editsSoFar: number): Work {
     const edits = Math.min(editsSoFar, line.at(-1)!)

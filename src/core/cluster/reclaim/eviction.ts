@@ -30,7 +30,9 @@ const EVICTION_COST = 8
 const LATE_BUDGET = 2 * EVICTION_COST
 /** The amount of garbage that is freed in one step. A deleted large hash counts as used memory until it is freed. */
 const COLLECT_STEP = 512
-/** A write stops compressing after this many steps in a row that free nothing. A dictionary takes about 150 to learn. */
+/**
+ * A write stops compressing after this many steps in a row that free nothing. A dictionary takes about 150 to learn.
+ */
 const IDLE_SQUEEZES_MAX = 400
 /** Eviction by other nodes keeps the compressor's reserve free for this long after a write has needed room. */
 const RESERVE_MS = 10_000

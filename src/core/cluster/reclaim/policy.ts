@@ -33,7 +33,8 @@ export const POLICIES: Readonly<Record<MaxMemoryPolicy, Policy | null>> = {
  * The key with the highest rank is evicted first. Ranks of different nodes can be compared if their order is the same.
  */
 export function rankOf({usage, memory}: Keyspace, order: number, node: number): number {
-  // While another database has an LFU policy, idle times are whole minutes, and the frequency decides between equal ones.
+  // While another database has an LFU policy, idle times are whole minutes, and the frequency decides between equal
+  // ones.
   if (order === BY_IDLE_TIME) return usage.idleSeconds(node) - (usage.isCounting ? usage.frequency(node) / 8 : 0)
   if (order === BY_FREQUENCY) return -usage.frequency(node)
   return order === BY_EXPIRY ? -expireAt(memory, node) : 0

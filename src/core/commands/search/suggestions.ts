@@ -1,4 +1,6 @@
-/** The commands of dictionaries of suggestions. A dictionary is a key of its own, and has nothing to do with an index. */
+/**
+ * The commands of dictionaries of suggestions. A dictionary is a key of its own, and has nothing to do with an index.
+ */
 import {SUGGESTION_BYTES_MAX, SUGGESTION_PAYLOAD_BYTES_MAX} from '../../../constants.ts'
 import {Meter} from '../../../json/meter.ts'
 import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'

@@ -4,7 +4,7 @@
  */
 import {DATABASES_MAX} from '../../../constants.ts'
 import {CATEGORIES} from '../command/categories.ts'
-import {isMissing} from '../command/missing-commands.ts'
+import {isMissing} from '../../../protocol/missing-commands.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandTable} from '../command/command-table.ts'
 

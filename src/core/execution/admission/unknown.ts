@@ -2,7 +2,7 @@
  * Redis' exact error for an unknown command, because clients and their test suites compare it. For a command that Redis
  * has, an explanation follows.
  */
-import {lackFor, lackOf} from '../command/missing-commands.ts'
+import {lackFor, lackOf} from '../../../protocol/missing-commands.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../context.ts'
 

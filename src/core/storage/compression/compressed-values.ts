@@ -16,7 +16,7 @@ import {Change} from '../../../record/change.ts'
 import {KIND_FIXED, blockSize} from '../keyspace/memory.ts'
 import * as nodes from '../keyspace/node.ts'
 import {PlainValue, VALUE_BYTES_MAX} from './plain-value.ts'
-import type {Keyspace} from '../keyspace/keyspace.ts'
+import type {TypedKeys} from './keys.ts'
 
 const HEAD_BYTES = 4
 const WAS_LARGE = 0x80
@@ -61,12 +61,12 @@ export class CompressedValues {
   readonly plain: PlainValue
   /** Dictionary 0 is empty, and always there. */
   readonly dictionaries: (Dictionary | undefined)[] = [new Dictionary(0, new Zstd(null))]
-  readonly #keyspace: Keyspace
+  readonly #keyspace: TypedKeys
   readonly #loans: Loan[] = []
   readonly #change = new Change()
   #buffers: {readonly lent: Buffer; readonly frame: Buffer} | null = null
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: TypedKeys) {
     this.#keyspace = keyspace
     this.plain = new PlainValue(keyspace)
   }
@@ -252,3 +252,5 @@ export class CompressedValues {
     }
   }
 }
+
+export type CompressedKeys = TypedKeys & {readonly compressed: CompressedValues}

@@ -1,7 +1,7 @@
 /**
- * Decides when values are compressed. It sweeps the pages in which a value may be waiting (`Memory.isDirty`). Compressed
- * nodes have pages of their own, so a swept page is usually left empty, and is freed. A value that does not shrink gets
- * FLAG_TRIED, and is left alone until it is replaced.
+ * Decides when values are compressed. It sweeps the pages in which a value may be waiting (`Memory.isDirty`).
+ * Compressed nodes have pages of their own, so a swept page is usually left empty, and is freed. A value that does not
+ * shrink gets FLAG_TRIED, and is left alone until it is replaced.
  *
  *   in the background      every few seconds, for the values that have not been used for a while
  *   when memory is full    at once and for all but the hot values, before anything is evicted or refused
@@ -14,7 +14,7 @@ import {GRANULE_MASK, PAGE_SHIFT} from '../keyspace/memory.ts'
 import {FLAG_TRIED, isCompressible, nodeFlags, setFlags, valueLength} from '../keyspace/node.ts'
 import {Learner, costOf} from './learner.ts'
 import type {Prng} from '../../../base/prng.ts'
-import type {Keyspace} from '../keyspace/keyspace.ts'
+import type {CompressedKeys} from './compressed-values.ts'
 
 /** A value is cold after this long without use, and is hot if it is used again within HOT_S. */
 const COLD_S = 20
@@ -50,7 +50,7 @@ export class Compressor {
   databaseBytes = Infinity
   /** True while the cluster may have nodes that cannot compress. Clients may then not use the memory that is saved. */
   mustFitPlain: () => boolean = () => false
-  readonly #keyspace: Keyspace
+  readonly #keyspace: CompressedKeys
   readonly #random: Prng
   readonly #learners = new Map<number, Learner>()
   /** The hashes of the keys that have stayed plain because they are hot. */
@@ -62,7 +62,7 @@ export class Compressor {
   #squeezedAt = 0
   readonly #seen = new Uint8Array(256)
 
-  constructor(keyspace: Keyspace, random: Prng) {
+  constructor(keyspace: CompressedKeys, random: Prng) {
     this.#keyspace = keyspace
     this.#random = random
     keyspace.compressed.isHot = (node, hash) => this.#keepsPlain(node, hash)

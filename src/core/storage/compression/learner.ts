@@ -8,8 +8,7 @@ import {Zstd} from '../../../base/native/zstd.ts'
 import {keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {SAMPLED_BYTES_MAX, SHARERS_MIN, train} from './train.ts'
 import type {Prng} from '../../../base/prng.ts'
-import type {Keyspace} from '../keyspace/keyspace.ts'
-import type {Dictionary} from './compressed-values.ts'
+import type {CompressedKeys, Dictionary} from './compressed-values.ts'
 
 type Steps<Result = void> = Generator<number, Result, void>
 
@@ -30,7 +29,7 @@ const RECENT_MAX = 1024
 const KEY_BYTES_MAX = 1024
 
 export class Learner {
-  readonly #keyspace: Keyspace
+  readonly #keyspace: CompressedKeys
   readonly #tag: number
   readonly #random: Prng
   #dictionary: Dictionary | null = null
@@ -43,7 +42,7 @@ export class Learner {
   #recentSeen = 0
 
   /** `tag`: the tag with which the keys begin, or NO_TAG. */
-  constructor(keyspace: Keyspace, tag: number, random: Prng) {
+  constructor(keyspace: CompressedKeys, tag: number, random: Prng) {
     this.#keyspace = keyspace
     this.#tag = tag
     this.#random = random

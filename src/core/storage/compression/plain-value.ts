@@ -1,13 +1,14 @@
 /**
- * The value of a key as one run of bytes, for the types that are compressed. For a string, a small hash and a small JSON
- * document, those are the bytes in its node. A large document is its pieces, each as | label | length u32 | bytes |.
+ * The value of a key as one run of bytes, for the types that are compressed. For a string, a small hash and a small
+ * JSON document, those are the bytes in its node. A large document is its pieces, each as | label | length u32 | bytes
+ * |.
  *
  * A large hash is never compressed: its table would be rebuilt, and snapshots and jobs keep their places in that table.
  */
 import {Change} from '../../../record/change.ts'
 import * as nodes from '../keyspace/node.ts'
 import {LABEL_BYTES} from '../types/list/list-labels.ts'
-import type {Keyspace} from '../keyspace/keyspace.ts'
+import type {TypedKeys} from './keys.ts'
 
 /** A longer value is not compressed, because that would make other clients wait for milliseconds. */
 export const VALUE_BYTES_MAX = 256 * 1024
@@ -18,11 +19,11 @@ export class PlainValue {
   bytes: Buffer = Buffer.alloc(0)
   off = 0
   length = 0
-  readonly #keyspace: Keyspace
+  readonly #keyspace: TypedKeys
   readonly #part = new Change()
   #pieces: Buffer | null = null
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: TypedKeys) {
     this.#keyspace = keyspace
   }
 

@@ -1,7 +1,7 @@
 /** COMMAND and its subcommands: one table, told in every shape that clients ask for. */
 import {describe, expect, it} from 'vitest'
 import {ALL_COMMANDS} from '../../../../src/core/commands/all.ts'
-import {missingNames} from '../../../../src/core/execution/command/missing-commands.ts'
+import {missingNames} from '../../../../src/protocol/missing-commands.ts'
 import {Stage, type Client, type Plain} from '../../server-support.ts'
 import type {CommandSpec} from '../../../../src/core/execution/command/command.ts'
 

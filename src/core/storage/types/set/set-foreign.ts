@@ -1,6 +1,6 @@
 /**
- * Writes a set to another server, and compares it there. The commands are `DEL key`, `SADD key member ...`, `SPEXPIREAT`
- * for members that expire, and `PEXPIREAT key ms`.
+ * Writes a set to another server, and compares it there. The commands are `DEL key`, `SADD key member ...`,
+ * `SPEXPIREAT` for members that expire, and `PEXPIREAT key ms`.
  */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'

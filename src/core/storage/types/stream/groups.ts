@@ -118,7 +118,8 @@ export class GroupReader {
   }
 
   /**
-   * The name of the consumer with this number. Empty for NOBODY, and for a consumer that is missing after a gap in a log.
+   * The name of the consumer with this number. Empty for NOBODY, and for a consumer that is missing after a gap in a
+   * log.
    */
   nameOf(node: number, group: number, number: number): Buffer {
     const consumer = this.consumerFrom(node, group, number)
@@ -126,8 +127,8 @@ export class GroupReader {
   }
 
   /**
-   * A consumer for the group's entries that XNACK gave back, for formats and servers in which every entry needs one. Null
-   * if there are no such entries.
+   * A consumer for the group's entries that XNACK gave back, for formats and servers in which every entry needs one.
+   * Null if there are no such entries.
    */
   standIn(node: number, group: number): Consumer | null {
     if (this.countPending(node, group, NOBODY) === 0) return null

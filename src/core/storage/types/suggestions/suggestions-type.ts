@@ -1,4 +1,6 @@
-/** The `KeyType` of dictionaries of suggestions. They are stored as sorted sets of entries (search/suggest/entry.ts). */
+/**
+ * The `KeyType` of dictionaries of suggestions. They are stored as sorted sets of entries (search/suggest/entry.ts).
+ */
 import {SUGGESTIONS_TYPE_NAME} from '../../../../base/modules.ts'
 import {PART_OF_SUGGESTIONS} from '../../../../record/op.ts'
 import {NO_EXPIRY} from '../../../../record/layout.ts'
