@@ -1,7 +1,7 @@
 /**
  * The value of a key as one run of bytes, for the types that are compressed. For a string, a small hash and a small
- * JSON document, those are the bytes in its node. A large document is its pieces, each as | label | length u32 | bytes
- * |.
+ * JSON document, those are the bytes in its node. A large document is its pieces, each as
+ * | label | length u32 | bytes |.
  *
  * A large hash is never compressed: its table would be rebuilt, and snapshots and jobs keep their places in that table.
  */
