@@ -3,7 +3,7 @@ import {SCANNED_BYTES, type Meter, type Work} from '../../json/meter.ts'
 import {excerpt} from '../arguments.ts'
 import {foldCase} from '../text/words.ts'
 import {parseDouble, parsePoint} from '../value.ts'
-import {packVector, vectorProblem} from '../vector/elements.ts'
+import {packVector, vectorProblem, isFiniteVector} from '../vector/elements.ts'
 import {Failure, type FieldValues} from './extract.ts'
 import type {Field, Schema} from '../schema/schema.ts'
 
@@ -57,7 +57,7 @@ export class Analysis {
           continue
         }
         const problem = type === 'VECTOR' ? this.#addVector(field, value) : this.#addNumbers(field, value)
-        if (problem !== null) return new Failure(field, problem, problem === TOO_MANY_VECTORS)
+        if (problem !== null) return typeof problem === 'string' ? new Failure(field, problem) : problem
       }
     }
     return null
@@ -73,12 +73,13 @@ export class Analysis {
     return Number.isNaN(numbers.at(-1)) ? `Invalid numeric value: '${excerpt(text)}'` : null
   }
 
-  #addVector({number, path, vector}: Field, text: string): string | null {
+  #addVector(field: Field, text: string): Failure | string | null {
+    const {number, path, vector} = field
     const bytes = path === null ? text : packVector(vector!, text)
     this.#meter.spend(vector!.dimensions * (path === null ? 0.04 : 0.15))
     if (bytes === null) return `Invalid vector: expected an array of ${vector!.dimensions} ${vector!.type} numbers`
-    if ((this.vectors[number] ??= []).push(bytes) > VECTORS_MAX) return TOO_MANY_VECTORS
+    if ((this.vectors[number] ??= []).push(bytes) > VECTORS_MAX) return new Failure(field, TOO_MANY_VECTORS, true)
     const problem = vectorProblem(vector!, bytes)
-    return problem && `Could not add vector: ${problem}`
+    return problem && new Failure(field, `Could not add vector: ${problem}`, isFiniteVector(vector!, bytes))
   }
 }

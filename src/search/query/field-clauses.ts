@@ -13,6 +13,7 @@ const METRES_OF = new Map(Object.entries({m: 1, km: 1000, mi: 1609.34, ft: 0.304
 const QUOTED_TAG = /\s*(\*?)(w?)(?:"((?:\\[^]|[^"\\])*)"|'((?:\\[^]|[^'\\])*)')(\*?)\s*(?=[|}])/y
 /** `\s` would also match the byte 0xa0, with which many UTF-8 characters end. */
 const PLAIN_TAG = /\s*(?!\s)(\*?)((?:\\[^]|[^|{}*\\ \t-\r]|[ \t-\r]+(?=[^|}* \t-\r]))+)(\*?)\s*/y
+const LATER_PARAMETER = /(?<=[^\\][ \t-\r])\$\w+(?![^ \t-\r])/g
 const BRACKET_WORD = /[\s,]*((?:\( *)?(?:\\[^]|[^ \t-\r,\]\\])+)/y
 const ATTRIBUTE = /\$(\w+)\s*:\s*([^\s;}]+)\s*;?/y
 const ATTRIBUTES = /=>\s*\{/y
@@ -52,6 +53,7 @@ function parseTag(scanner: Scanner): {tag: string; isWildcard: boolean; isOpenBe
   let tag = isWildcard ? text : withoutEscapes(text)
   if (text.startsWith('$') && isWildcard) tag = scanner.resolve(text)
   else if (text.startsWith('$') && !quoted) tag = text.replace(/[^ \t-\r]+/g, (word) => scanner.resolveText(word))
+  else if (!quoted) tag = withoutEscapes(text.replace(LATER_PARAMETER, (word) => scanner.resolveIfKnown(word)))
   return {tag, isWildcard, isOpenBefore: found[1] === '*', isOpenAfter: found.at(-1) === '*'}
 }
 

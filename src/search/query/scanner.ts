@@ -66,6 +66,11 @@ export class Scanner {
     return value
   }
 
+  /** Like `resolve`, but a token that names no parameter stays as it is. */
+  resolveIfKnown(token: string): string {
+    return this.#params.has(token.slice(1)) ? this.resolve(token) : token
+  }
+
   /** Like `resolve`, for a word or tag. As in Redis, a parameter's value loses its escapes too. */
   resolveText(token: string): string {
     return withoutEscapes(token.startsWith('$') ? this.resolve(token) : token)

@@ -76,7 +76,7 @@ function parseOptions(args: Arguments): Options {
     else if (args.take('SCORE')) score = args.number(0, 1)
     else if (args.take('LANGUAGE')) language = requireLanguage(args.text())
     else if (args.take('LANGUAGE_FIELD')) languageText = args.text()
-    else if (args.take('FILTER')) filterText = args.text()
+    else if (filterText === null && args.take('FILTER')) filterText = args.text()
     else if (HINTS.includes(args.ahead)) hints.push(args.oneOf(HINTS))
     else if (args.take('SKIPINITIALSCAN')) skipsOlderKeys = true
     else throw args.unknown(LACKING_OPTIONS)

@@ -44,9 +44,12 @@ export function changeCase(bytes: string, change: (text: string) => string): str
   return bytes.replace(CHARACTER, (one) => (charactersOf(one).includes('\ufffd') ? one : changeCase(one, change)))
 }
 
-/** Σ has another lower case at the end of a word. A prefix would then not find the longer word. */
+/**
+ * Σ has another lower case at the end of a word, so a prefix would not find the longer word. İ becomes an i with a
+ * second dot, which nobody types.
+ */
 function lower(text: string): string {
-  const lowered = text.toLowerCase()
+  const lowered = (text.includes('İ') ? text.replaceAll('İ', 'i') : text).toLowerCase()
   return lowered.includes('ς') ? lowered.replaceAll('ς', 'σ') : lowered
 }
 

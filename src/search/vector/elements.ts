@@ -95,3 +95,9 @@ function nearestHalf(table: Float32Array, number: number): number {
   if (above < below || (above === below && bits % 2 === 1) || (above === Infinity && below > 0)) bits++
   return number < 0 ? bits | 0x8000 : bits
 }
+
+/** True if all numbers are finite, although kv may be unable to compute with them. */
+export function isFiniteVector(options: VectorOptions, vector: string): boolean {
+  if (vector.length !== options.dimensions * ELEMENT_BYTES[options.type]) return false
+  return unpackVector(options, vector).subarray(0, options.dimensions).every(Number.isFinite)
+}

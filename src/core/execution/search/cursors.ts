@@ -81,7 +81,8 @@ export class Cursors {
   }
 
   #find(id: number): OpenResult | undefined {
-    return this.#open.get(id) ?? this.#open.values().find(({resumed}) => resumed?.id === id)
+    const cursor = this.#open.get(id) ?? this.#open.values().find(({resumed}) => resumed?.id === id)
+    return cursor?.upkeep.isDropped ? undefined : cursor
   }
 
   /**

@@ -13,6 +13,7 @@ test.each([
   ['@mail:{$v}', 'mia@x.org', ['a']],
   ['@mail:{$v*}', String.raw`mia\@`, ['a']],
   ['@mail:{$v $v}', 'no', ['b']],
+  ['@mail:{no $v}', 'no', ['b']],
   ["@mail:{w'$v'}", String.raw`mia\*`, []],
   ['$v', String.raw`e\-mail`, ['a']],
   ['%$v%', String.raw`e\-meil`, ['a']],
@@ -133,4 +134,27 @@ test('SKIPINITIALSCAN is refused, but a stored index that has it is restored', (
     expect(s.line(line)).toEqual(failing(/not support SKIPINITIALSCAN/))
   const stored = {id: '', name: 'old', aliases: [], tag: 0, args: ['SKIPINITIALSCAN', 'SCHEMA', 't', 'TEXT']}
   expect([s.line('KVINDEXES ADD', JSON.stringify([stored])), s.line('FT.SEARCH old *')]).toEqual(['OK', [0]])
+})
+
+test('a Turkish capital is found by its small letter', () => {
+  const s = new Searcher('SCHEMA t TEXT')
+  s.line('HSET a t', utf8('İzmir'))
+  expect(s.keys('izmir')).toEqual(['a'])
+})
+
+test('a vector that is too long to compute with makes searches fail, and one that is no number is left out', () => {
+  const s = new Searcher('SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2')
+  s.line('HSET a v', floats([Number.NaN]))
+  expect(s.keys('*')).toEqual([])
+  s.line('HSET huge v', floats([1e20]))
+  expect(s.keys('*')).toEqual(failing(/huge/))
+})
+
+test('a second FILTER is refused, and a cursor ends with its index', () => {
+  const s = new Searcher('SCHEMA n NUMERIC')
+  expect(s.line('FT.CREATE two FILTER @n>0 FILTER @n<9 SCHEMA n NUMERIC')).toEqual(failing(/FILTER/))
+  for (const key of 'abc') s.line(`HSET ${key} n 1`)
+  const [, id] = s.line('FT.AGGREGATE idx * LOAD 1 n WITHCURSOR COUNT 1') as [Plain, number]
+  for (const line of ['FT.DROPINDEX idx', 'FT.CREATE idx SCHEMA n NUMERIC']) s.line(line)
+  expect(s.line('FT.CURSOR READ idx', id)).toEqual(failing(/Cursor not found/))
 })
