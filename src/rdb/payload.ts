@@ -28,7 +28,9 @@ export function* checkFoot(payload: Buffer): Generator<number, number, void> {
     crc.add(payload, at, Math.min(end, at + STEP_BYTES))
     yield Math.min(end - at, STEP_BYTES)
   }
-  return footOf(version, crc).equals(payload.subarray(end)) ? version : 0
+  // Redis sends its replicas payloads with zeros for a checksum, and accepts them from everybody.
+  const hasNone = payload.subarray(-CRC_BYTES).every((byte) => byte === 0)
+  return hasNone || footOf(version, crc).equals(payload.subarray(end)) ? version : 0
 }
 
 export function librariesPayload(sources: readonly Buffer[]): Buffer {

@@ -59,6 +59,8 @@ export function mayRun({selectors}: UserRules, name: string): boolean {
  */
 export function commandsOf(major: number): string[] {
   // The `since` of a module's command is a version of that module.
-  const ofServer = ALL_COMMANDS.filter(({group}) => !MODULES.some((module) => module.group === group))
+  const ofServer = ALL_COMMANDS.filter(
+    ({group}) => group !== 'suggestion' && !MODULES.some((module) => module.group === group),
+  )
   return ofServer.filter(({since}) => Number.parseFloat(since) <= Math.min(major, 7)).map(({name}) => name)
 }

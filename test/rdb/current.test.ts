@@ -76,6 +76,11 @@ test('runs of a roaring bitmap', () => {
   expect(t.run('GET', 'k')).toBe('\x63\xff\xff\xc0\x01')
 })
 
+test('a payload may have zeros for its checksum', () => {
+  const payload = payloadOf(17, 0, text('v'))
+  expect(new TestEngine().run('RESTORE', 'k', 0, payload.fill(0, payload.length - 8))).toBe('OK')
+})
+
 test('a version from the future is read while its types are known', () => {
   for (const magic of ['REDIS0031', 'VALKEY099'])
     expect(readInto(new TestEngine(), fileOf(magic, 0, text('k'), text('v'))).keys).toBe(1)

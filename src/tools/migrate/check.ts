@@ -189,9 +189,11 @@ async function commandFindings({link}: Target, source: Source, {topology}: Facts
   const described = calls.size === 0 ? [] : await link.call(['COMMAND', 'INFO', ...calls.keys()])
   const missing = [...calls].filter((_, i) => isList(described) && described[i] === null)
   return missing.map(([name, count]) => {
-    const effect = isRewritten(name)
-      ? 'It fails through kv.'
-      : 'It fails through kv, and if it writes, it stops the follower.'
+    // Redis sends RESTORE to its replicas in place of HIMPORT.
+    const effect =
+      isRewritten(name) || name.startsWith('himport')
+        ? 'It fails through kv.'
+        : 'It fails through kv, and if it writes, it stops the follower.'
     const text = `kv lacks ${name.replace('|', ' ').toUpperCase()}, which was called ${counted(count, 'time')}. ${effect}`
     return warning('command', text)
   })

@@ -16,6 +16,7 @@ import {copyByScan} from './scan-copy.ts'
 import {parseSource, saveLogin} from './source-login.ts'
 import {newId} from './target.ts'
 import {carryIndexes} from './indexes.ts'
+import {isRole} from '../../base/user-names.ts'
 
 const ONLY_BY_SCAN =
   'The old server forbids PSYNC, so kv copies it once, by SCAN and DUMP. All its writes must stop first.'
@@ -141,7 +142,8 @@ async function run(options: StartOptions, checked: Checked, dir: string, scans: 
     return {...own, phase: 'copying', databases, buckets: formatBuckets(checked.buckets), fenced: [], isTidy: false}
   })
   onNote(`${isActive(before) ? 'Resuming' : 'Copying'} ${sourceInWords(checked)}.`)
-  if (made.length > 0) onNote(`Created the users ${made.join(', ')}.`)
+  if (made.length > 0)
+    onNote(`Created the users${made.some((name) => isRole({name})) ? ' and roles' : ''} ${made.join(', ')}.`)
   if (kept.length > 0) onNote(`Kept kv's own users ${kept.join(', ')}, whose passwords differ from the old server's.`)
   const indexes = await carryIndexes(target, source, master, databases)
   for (const line of [...problems, ...settings, ...indexes]) onNote(line)

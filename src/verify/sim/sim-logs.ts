@@ -26,6 +26,7 @@ export function openLogs(node: LoggingNode, options: SimNodeOptions, clock: () =
   const durable = (mark: number): void => node.turn(() => node.cluster.logged(mark, clock()))
   const open: OpenLogs = log ? {log: {sink: log.disk.open(delay, durable), positions: log.disk.positions}} : {}
   if (!journal) return open
+  node.engine.eviction.maxBytes = options.memoryLimitBytes
   const whole = journal.disk.load(node.engine.effects, injectedBugs.has('unfinished-image-counts'))
   const sink = journal.disk.open({
     incarnation: node.incarnation,

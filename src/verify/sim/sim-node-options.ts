@@ -12,6 +12,8 @@ import type {LogMode} from '../../core/cluster/map/member.ts'
 import type {InjectedBugs} from '../../base/injected-bugs.ts'
 
 export interface SimNodeOptions {
+  /** 0: none. A node knows its limit before it loads its journal. */
+  readonly memoryLimitBytes: number
   readonly id: string
   readonly incarnation: string
   readonly port: number

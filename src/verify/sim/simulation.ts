@@ -241,6 +241,7 @@ export class Simulation implements SimCluster {
       injectedBugs: this.options.injectedBugs ?? new Set(),
       workBudget: this.options.workBudget ?? (this.options.isLong ? LONG_WORK_BUDGET : 2_000),
       turnMs: this.options.turnMs ?? 0,
+      memoryLimitBytes: this.memory.limitBytes,
       isLong: this.options.isLong ?? false,
       hasSubscribers: this.options.hasSubscribers ?? false,
       trace: (text) => this.trace(text),

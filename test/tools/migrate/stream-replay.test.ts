@@ -24,7 +24,10 @@ test.each([1, 7, 1_000])('a transaction is applied whole or not at all, in piece
   let known = 0
   const hooks = {setTags: unused, changeScripts: unused, dropSubscribers: unused}
   const onApplied = (offset: number, incomplete: number): void => void (known = offset + incomplete)
-  const replay = new StreamReplay({sender, buckets: [bucket], databases: 1, state, ...hooks, onApplied}, bytes.length)
+  const replay = new StreamReplay(
+    {sender, buckets: [bucket], databases: 1, state, isAtLevel10: true, ...hooks, onApplied},
+    bytes.length,
+  )
   for (let end = 0; end < bytes.length;) {
     await replay.take(bytes.subarray(end, (end = Math.min(end + size, bytes.length))), 0)
     const keys = [...batch.out.buf.toString('latin1', 0, batch.out.pos).matchAll(/SET\r\n\$1\r\n(.)/g)].map(

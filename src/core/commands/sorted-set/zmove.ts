@@ -1,6 +1,6 @@
 /** ZMOVE, BZMOVE and ZMOVEMEMBER, which move members with their scores to another sorted set in one step. */
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
-import {readMovedMembers} from '../../execution/database/moved-members.ts'
+import {readMovedMembers} from '../../../protocol/moved-members.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {NO_EXPIRY, TYPE_SORTED_SET} from '../../storage/keyspace/node.ts'

@@ -5,7 +5,7 @@
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {arrayElements, isErrorReply} from '../../../resp/reply-elements.ts'
 import {ERR_TOO_LONG} from '../../execution/context.ts'
-import {readMovedMembers} from '../../execution/database/moved-members.ts'
+import {readMovedMembers} from '../../../protocol/moved-members.ts'
 import {
   ONE,
   ZERO,

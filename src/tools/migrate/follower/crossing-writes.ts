@@ -8,27 +8,29 @@ import {keyPlaces, keysAt} from '../../../client/commands/key-positions.ts'
 import {keyOfPattern, patternPlaces} from '../../../protocol/sort-patterns.ts'
 import {keyOfBucket} from '../../../protocol/migration.ts'
 import {requestOfList} from '../../../resp/request.ts'
-import {NeedsSnapshot} from './needs-snapshot.ts'
-import type {Reply} from '../../../client/protocol/reply.ts'
+import {
+  carryElements,
+  carryKey,
+  carryMember,
+  carryNamed,
+  carryRange,
+  required,
+  wordOf,
+  type Carry,
+  type OnKey,
+} from './carries.ts'
 
-/** A command whose first argument is a key. */
-export type OnKey = readonly [name: string | Buffer, key: Buffer, ...rest: (string | number | Buffer)[]]
-export type Read = (commands: readonly OnKey[]) => Promise<readonly Reply[]>
-
-/** A write that takes values to the bucket of its target. */
-export interface Carry {
-  readonly target: Buffer
-  /** The commands for the target's bucket. `read` sees the keys as they were before the write. */
-  write(read: Read): Promise<(readonly (string | number | Buffer)[])[]>
-  /** The command that removes the value from its source, once the target has it. */
-  readonly rest?: OnKey
+export interface CrossingOptions {
+  /** A part of the names of temporary keys. */
+  readonly unique: string
+  /** False if the cluster's level has neither BLESS nor members that expire. */
+  readonly isAtLevel10: boolean
 }
 
 /** The number of operands of the options that may come before STORE, and the index of each command's first option. */
 const OPERANDS: Readonly<Record<string, number>> = {BY: 1, GET: 1, LIMIT: 2, COUNT: 1, STORE: 1, STOREDIST: 1}
 const FIRST_OPTION: Readonly<Record<string, number>> = {sort: 2, georadius: 6, georadiusbymember: 5}
 
-const wordOf = (arg: Buffer): string => arg.toString('latin1', 0, 16).toUpperCase()
 const bucketOf = (key: Buffer): number => keyBucket(key, 0, key.length)
 
 /** `name` is in lower case, here and below. */
@@ -37,11 +39,12 @@ export function takesSeveralKeys(name: string): boolean {
   return first !== last || countAt > 0 || name in FIRST_OPTION
 }
 
-/**
- * Null if the write has one bucket. A list is its commands, which are independent of each other. `unique` is a part of
- * the names of temporary keys.
- */
-export function crossingWrite(name: string, args: readonly Buffer[], unique: string): OnKey[] | Carry | null {
+/** Null if the write has one bucket. A list is its commands, which are independent of each other. */
+export function crossingWrite(
+  name: string,
+  args: readonly Buffer[],
+  {unique, isAtLevel10}: CrossingOptions,
+): OnKey[] | Carry | null {
   const places = [...keysAt(keyPlaces(name), args.length, (i) => wordOf(args[i]!)), ...storePlace(name, args)]
   const patterns = name === 'sort' ? patternPlaces(requestOfList(args)) : []
   if (patterns.length === 0 && new Set(places.map((i) => bucketOf(args[i]!))).size < 2) return null
@@ -58,21 +61,27 @@ export function crossingWrite(name: string, args: readonly Buffer[], unique: str
       return places.map((i) => ['SET', args[i]!, args[i + 1]!, ...options])
     }
     case 'smove':
-      return [
-        ['SREM', source, args[3]!],
-        ['SADD', target, args[3]!],
-      ]
+      return carryMember(source, target, args[3]!, isAtLevel10)
     case 'rename':
     case 'renamenx':
     case 'copy':
-      return carryKey(source, target, name !== 'copy')
+      return carryKey(source, target, name !== 'copy', isAtLevel10)
     case 'rpoplpush':
-      return carryElement(source, target, false, true)
     case 'lmove':
-      return carryElement(source, target, wordOf(args[3]!) === 'LEFT', wordOf(args[4]!) === 'LEFT')
+    case 'lmovem':
+      return carryElements(args)
+    case 'zmove':
+      return carryRange(args, temporaryPrefix(source, unique))
+    case 'zmovemember':
+      return carryNamed(args)
     default:
       return onCopies(args, name in FIRST_OPTION ? places.toReversed() : places, patterns, unique)
   }
+}
+
+/** What the temporary keys in the bucket of this key begin with. */
+function temporaryPrefix(key: Buffer, unique: string): Buffer {
+  return Buffer.from(`kv:migrate:${keyOfBucket(bucketOf(key))}${unique}:`)
 }
 
 /** The index of the key after the last STORE, if there is one. */
@@ -81,31 +90,6 @@ function storePlace(name: string, args: readonly Buffer[]): number[] {
   for (let i = FIRST_OPTION[name] ?? args.length; i < args.length; i += 1 + (OPERANDS[wordOf(args[i]!)] ?? 0))
     if (wordOf(args[i]!).startsWith('STORE')) places = [i + 1]
   return places
-}
-
-/** RENAME, COPY and MOVE. */
-export function carryKey(source: Buffer, target: Buffer, isMove: boolean): Carry {
-  const write: Carry['write'] = async (read) => {
-    const [payload, at] = await read([
-      ['DUMP', source],
-      ['PEXPIRETIME', source],
-    ])
-    return [['RESTORE', target, Math.max(0, Number(at)), required(payload), 'REPLACE', 'ABSTTL']]
-  }
-  return {target, write, ...(isMove && {rest: ['DEL', source]})}
-}
-
-function carryElement(source: Buffer, target: Buffer, popsLeft: boolean, pushesLeft: boolean): Carry {
-  const write: Carry['write'] = async (read) => {
-    const [element] = await read([['LINDEX', source, popsLeft ? 0 : -1]])
-    return [[pushesLeft ? 'LPUSH' : 'RPUSH', target, required(element)]]
-  }
-  return {target, write, rest: [popsLeft ? 'LPOP' : 'RPOP', source]}
-}
-
-function required(value: Reply | undefined): Buffer {
-  if (!Buffer.isBuffer(value)) throw new NeedsSnapshot('kv lacks a value that the old server has moved')
-  return value
 }
 
 /**
@@ -119,7 +103,7 @@ function onCopies(
   unique: string,
 ): Carry {
   const target = args[targetAt!]!
-  const prefix = Buffer.from(`kv:migrate:${keyOfBucket(bucketOf(target))}${unique}:`)
+  const prefix = temporaryPrefix(target, unique)
   const copyOf = (key: Buffer): Buffer => Buffer.concat([prefix, key])
   const places = sourcePlaces.filter((i) => bucketOf(args[i]!) !== bucketOf(target))
   const write: Carry['write'] = async (read) => {

@@ -20,6 +20,7 @@ import type {ShardReport, SourceLogin} from '../../../protocol/migration.ts'
 import type {Shard} from '../source.ts'
 import type {Checkpoint, Spool} from './spool.ts'
 import {SKIPPED_INDEXES} from '../../../rdb/skip.ts'
+import {LEVEL_10} from '../../../base/feature-level.ts'
 
 const RECONNECT_MS = 200
 /** After a read of this size the next one waits a moment: each costs a sync, and a request to kv. */
@@ -265,7 +266,8 @@ export class ShardFollower {
   async #replay(sender: BucketSender, signal: AbortSignal): Promise<never> {
     const [owner, spool, state] = [this.#owner, this.#spool, this.#spool.state!]
     const {databases} = owner
-    const {spread} = owner.target.state
+    const {spread, level = 0} = owner.target.state
+    const isAtLevel10 = level >= LEVEL_10
     const hooks = {
       setTags: (tags: readonly number[]) => owner.setTags(tags),
       dropSubscribers: () => owner.dropSubscribers(),
@@ -275,7 +277,10 @@ export class ShardFollower {
         this.#incomplete = incomplete
       },
     }
-    const replay = new StreamReplay({sender, buckets: this.#buckets, databases, spread, state, ...hooks}, spool.end)
+    const replay = new StreamReplay(
+      {sender, buckets: this.#buckets, databases, spread, state, isAtLevel10, ...hooks},
+      spool.end,
+    )
     const roundBytes = databases === 0 || spread ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
     let next: {readonly checkpoint: Checkpoint; readonly at: number} = {
       checkpoint: state.checkpoint!,

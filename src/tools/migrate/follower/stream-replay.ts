@@ -20,7 +20,8 @@ import {requestOfList, type Request} from '../../../resp/request.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {sendAll} from '../../cluster/bulk-writer.ts'
 import {BucketBatch, NO_TAG, type BucketSender} from '../bucket-sender.ts'
-import {carryKey, crossingWrite, takesSeveralKeys, type Carry, type OnKey} from './crossing-writes.ts'
+import {carryKey, type Carry, type OnKey} from './carries.ts'
+import {crossingWrite, takesSeveralKeys} from './crossing-writes.ts'
 import {NeedsSnapshot} from './needs-snapshot.ts'
 import {OpenTransaction} from './open-transaction.ts'
 import {slotHasMoved, tooFewDatabases} from './snapshot-load.ts'
@@ -47,6 +48,7 @@ export interface ReplayOptions {
   readonly databases: number
   readonly spread?: Spread | null | undefined
   readonly state: SpoolState
+  readonly isAtLevel10: boolean
   /** These two callbacks must be idempotent. */
   readonly setTags: (tags: readonly number[]) => Promise<void>
   readonly changeScripts: (args: Buffer[]) => Promise<void>
@@ -248,7 +250,8 @@ export class StreamReplay {
   /** For a command that may have several keys. */
   #ofKeys(name: string, args: Buffer[], end: number): Promise<void> | undefined {
     const isSpread = this.#tagOf(this.#db) === SPREAD_TAG
-    const write = isSpread ? crossingWrite(name, args, this.#options.state.attempt) : null
+    const {state, isAtLevel10} = this.#options
+    const write = isSpread ? crossingWrite(name, args, {unique: state.attempt, isAtLevel10}) : null
     if (write === null) this.#batchOf(name, requestOfList(args), end)?.add(args)
     else if (!Array.isArray(write)) return this.#carry(write, this.#db, end)
     else for (const command of write) this.#add(command, end)
@@ -264,11 +267,12 @@ export class StreamReplay {
     }
     if (name === 'function' || name === 'script') return changeScripts(args)
     if (name === 'swapdb') return this.#swap(numberAt(1), numberAt(2))
-    if (name === 'move') return this.#carry(carryKey(args[1]!, args[1]!, true), numberAt(2), end)
+    if (name === 'move')
+      return this.#carry(carryKey(args[1]!, args[1]!, true, this.#options.isAtLevel10), numberAt(2), end)
     if (name === 'copy') {
       const at = args.findLastIndex((arg, i) => i > 2 && arg.toString().toUpperCase() === 'DB')
       if (at >= 0 && numberAt(at + 1) !== this.#db)
-        return this.#carry(carryKey(args[1]!, args[2]!, false), numberAt(at + 1), end)
+        return this.#carry(carryKey(args[1]!, args[2]!, false, this.#options.isAtLevel10), numberAt(at + 1), end)
       // A later SWAPDB may have given the number another meaning in kv already.
       return this.#ofKeys(name, [...args.slice(0, 3), ...args.slice(3).filter(isReplace)], end)
     }
@@ -312,23 +316,27 @@ export class StreamReplay {
    */
   async #carry(carry: Carry, db: number, end: number): Promise<void> {
     const destination = this.#bucketOf(this.#tagOf(db), carry.target)
+    const origin = carry.source && this.#bucketOf(this.#tagOf(this.#db), carry.source)
     if (this.#had[destination]! < end) {
       await this.#drain()
-      const commands = await carry.write((reads) => this.#read(reads, end))
+      const commands = await carry.write((reads, key) => this.#read(reads, end, key))
       const batch = this.#ofDatabase(db, end, carry.target)!
       for (const command of commands) batch.add(command)
       // If the source has the same bucket, both changes must come under one mark.
-      if (carry.rest === undefined || this.#bucketOf(this.#tagOf(this.#db), carry.rest[1]) !== destination)
-        await this.#drain()
+      if (origin !== destination) await this.#drain()
     } else this.#changed.set(destination, end)
-    if (carry.rest) this.#add(carry.rest, end)
+    const batch = carry.source && this.#ofDatabase(this.#db, end, carry.source)
+    if (!batch) return
+    const rest = carry.rest!()
+    if (rest === null) throw new NeedsSnapshot('kv has lost which members have left a key')
+    for (const command of rest) batch.add(command)
   }
 
   /** The replies as they were before the command that ends at this offset. */
-  async #read(commands: readonly OnKey[], end: number): Promise<Reply[]> {
+  async #read(commands: readonly OnKey[], end: number, key?: Buffer): Promise<Reply[]> {
     const tag = this.#tagOf(this.#db)
     const replies: Reply[] = []
-    const byBucket = Map.groupBy(commands.keys(), (i) => this.#bucketOf(tag, commands[i]![1]))
+    const byBucket = Map.groupBy(commands.keys(), (i) => this.#bucketOf(tag, key ?? commands[i]![1]))
     await sendAll(byBucket, async ([bucket, own]) => {
       if (this.#had[bucket]! >= end) throw new NeedsSnapshot('kv has lost a value that came from another bucket')
       const batch = new BucketBatch().select(tag)

@@ -1,5 +1,5 @@
 /** The arguments of ZMOVEMEMBER, for its handler and for a request whose keys are in two buckets. */
-import type {Request} from '../../../resp/request.ts'
+import type {Request} from '../resp/request.ts'
 
 export interface MovedMembers {
   /** The indexes of the members, each member once. */
