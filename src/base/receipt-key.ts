@@ -7,7 +7,8 @@ import {tagPrefix} from './database-tag.ts'
 
 const PREFIX = 'kv:receipt:'
 const SHAPE = /^kv:receipt:\{\d+\}[0-9a-f]{16}:\d+$/
-const NO_PROCESS = '0'.repeat(16)
+/** The marks of a migration have zeros here. They are still there for a moment after the cutover. */
+const NO_PROCESS = 'f'.repeat(16)
 const BYTES_MIN = 32
 const BYTES_MAX = 64
 const K = 107

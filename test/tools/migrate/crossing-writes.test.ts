@@ -4,6 +4,8 @@ import {gunzipSync} from 'node:zlib'
 import {expect, test} from 'vitest'
 import {crossingWrite, takesSeveralKeys} from '../../../src/tools/migrate/follower/crossing-writes.ts'
 import {TestEngine, type Plain} from '../../core/support.ts'
+import {isTemporaryKey} from '../../../src/base/receipt-key.ts'
+import {markName} from '../../../src/protocol/migration.ts'
 import type {Reply} from '../../../src/client/protocol/reply.ts'
 
 const FILE = new URL('../../compat/answers/redis-8.12.json.gz', import.meta.url)
@@ -46,4 +48,9 @@ test('the moves between lists, sets and sorted sets', async () => {
       ).toEqual(content((...all) => source.run(...all)))
     }
   }
+})
+
+test('a transaction just after the cutover does not take a mark for its own temporary key', () => {
+  const mark = Buffer.from(markName('{7}'))
+  expect(isTemporaryKey(mark, 0, mark.length)).toBe(false)
 })
