@@ -1,5 +1,4 @@
 /** The arguments of ZMOVEMEMBER, for its handler and for a request whose keys are in two buckets. */
-import type {Request} from '../resp/request.ts'
 
 export interface MovedMembers {
   /** The indexes of the members, each member once. */
@@ -9,12 +8,13 @@ export interface MovedMembers {
 }
 
 /** Returns an error if they are wrong. */
-export function readMovedMembers({argc, buf, off, len}: Request): MovedMembers | string {
-  const text = (i: number): string => buf.toString('latin1', off[i], off[i]! + len[i]!)
+export function readMovedMembers(words: readonly Buffer[]): MovedMembers | string {
+  const argc = words.length
+  const text = (i: number): string => words[i]!.toString('latin1')
   const conditions = new Set<string>()
   let places: Map<string, number> | null = null
   for (let i = 3; i < argc; i++) {
-    const word = len[i]! > 'MEMBERS'.length ? '' : text(i).toUpperCase()
+    const word = words[i]!.length > 'MEMBERS'.length ? '' : text(i).toUpperCase()
     if ((word === 'NX' || word === 'XX') && conditions.size < conditions.add(word).size) continue
     if (word !== 'MEMBERS' || places !== null || ++i === argc) return 'ERR syntax error'
     if (!/^[1-9]\d{0,17}$/.test(text(i))) return 'ERR Number of members must be a positive integer'

@@ -105,11 +105,12 @@ export function bzmove(c: Context): void {
 }
 
 export function zmovemember(c: Context): void {
-  const named = readMovedMembers(c.request)
+  const words = Array.from({length: c.argc}, (_, i) => c.copy(i))
+  const named = readMovedMembers(words)
   if (typeof named === 'string') return c.fail(named)
   if (!openBoth(c)) return
   const {places, mustExist} = named
-  const found = places.flatMap((i) => (findMember(c, i) ? [{i, name: c.copy(i), score: c.types.sortedSets.score}] : []))
+  const found = places.flatMap((i) => (findMember(c, i) ? [{i, name: words[i]!, score: c.types.sortedSets.score}] : []))
   openSet(c, 2)
   move(
     c,

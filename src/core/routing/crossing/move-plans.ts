@@ -119,7 +119,7 @@ function* moveRange(p: Planner, queued: QueuedCommand): Plan {
 
 function* moveNamed(p: Planner, queued: QueuedCommand): Plan {
   const words = wordsOf(queued.request) as Words
-  const named = readMovedMembers(queued.request)
+  const named = readMovedMembers(words)
   if (typeof named === 'string') return errorReply(named)
   const names = named.places.map((i) => words[i]!)
   const looks = [words[1], words[2]].map((key) => callOf(bucketOfKey(key), ['ZMSCORE', key, ...names]))

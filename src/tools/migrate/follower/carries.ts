@@ -1,6 +1,5 @@
 /** Writes of the old server that move a value, or parts of one, to a key in another bucket. */
 import {readMovedMembers, type MovedMembers} from '../../../protocol/moved-members.ts'
-import {requestOfList} from '../../../resp/request.ts'
 import {NeedsSnapshot} from './needs-snapshot.ts'
 import type {Reply} from '../../../client/protocol/reply.ts'
 
@@ -95,7 +94,7 @@ export function carryRange([, source, target, ...options]: readonly Buffer[], te
 /** ZMOVEMEMBER. */
 export function carryNamed(args: readonly Buffer[]): Carry {
   const [, source, target] = args as [Buffer, Buffer, Buffer]
-  const {places, mustExist} = readMovedMembers(requestOfList(args)) as MovedMembers
+  const {places, mustExist} = readMovedMembers(args) as MovedMembers
   const names = places.map((i) => args[i]!)
   let moved = mustExist === null ? names : null
   const write: Carry['write'] = async (read) => {

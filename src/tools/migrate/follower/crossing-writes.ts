@@ -45,7 +45,7 @@ export function crossingWrite(
   args: readonly Buffer[],
   {unique, isAtLevel10}: CrossingOptions,
 ): OnKey[] | Carry | null {
-  const places = [...keysAt(keyPlaces(name), args.length, (i) => wordOf(args[i]!)), ...storePlace(name, args)]
+  const places = [...keysAt(keyPlaces(name), args.length, (i) => wordOf(args[i])), ...storePlace(name, args)]
   const patterns = name === 'sort' ? patternPlaces(requestOfList(args)) : []
   if (patterns.length === 0 && new Set(places.map((i) => bucketOf(args[i]!))).size < 2) return null
   const [word, source, target] = args as [Buffer, Buffer, Buffer]
@@ -87,8 +87,8 @@ function temporaryPrefix(key: Buffer, unique: string): Buffer {
 /** The index of the key after the last STORE, if there is one. */
 function storePlace(name: string, args: readonly Buffer[]): number[] {
   let places: number[] = []
-  for (let i = FIRST_OPTION[name] ?? args.length; i < args.length; i += 1 + (OPERANDS[wordOf(args[i]!)] ?? 0))
-    if (wordOf(args[i]!).startsWith('STORE')) places = [i + 1]
+  for (let i = FIRST_OPTION[name] ?? args.length; i < args.length; i += 1 + (OPERANDS[wordOf(args[i])] ?? 0))
+    if (wordOf(args[i]).startsWith('STORE')) places = [i + 1]
   return places
 }
 
