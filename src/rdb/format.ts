@@ -73,6 +73,7 @@ export const OPCODE_EOF = 255
 export const VERSION_PORTABLE = 10
 export const VERSION_CHECKSUM = 5
 export const VERSION_REDIS_FIELD_EXPIRY = 12
+export const VERSION_REDIS_TEMPLATES = 15
 export const VERSION_REDIS_MEMBER_EXPIRY = 17
 /** Valkey's first own version. */
 export const VERSION_VALKEY = 80

@@ -1,7 +1,7 @@
 /** The footer of a DUMP or FUNCTION DUMP payload: the RDB version, and the CRC-64 of everything before it. */
 import {SCRIPT_BYTES_MAX} from '../constants.ts'
 import {Crc64} from './crc64.ts'
-import {CRC_BYTES, OPCODE_FUNCTION, VERSION_PORTABLE, damaged} from './format.ts'
+import {CRC_BYTES, OPCODE_FUNCTION, VERSION_PORTABLE, VERSION_REDIS_TEMPLATES, damaged} from './format.ts'
 import {RdbInput} from './input.ts'
 import {RdbOutput} from './output.ts'
 import {STEP_BYTES} from './value-sink.ts'
@@ -28,8 +28,8 @@ export function* checkFoot(payload: Buffer): Generator<number, number, void> {
     crc.add(payload, at, Math.min(end, at + STEP_BYTES))
     yield Math.min(end - at, STEP_BYTES)
   }
-  // Redis sends its replicas payloads with zeros for a checksum, and accepts them from everybody.
-  const hasNone = payload.subarray(-CRC_BYTES).every((byte) => byte === 0)
+  // From 8.10 on, Redis sends its replicas payloads with zeros for a checksum.
+  const hasNone = version >= VERSION_REDIS_TEMPLATES && payload.subarray(-CRC_BYTES).every((byte) => byte === 0)
   return hasNone || footOf(version, crc).equals(payload.subarray(end)) ? version : 0
 }
 

@@ -57,7 +57,7 @@ test('clients of a small database see only a pause, also behind the proxy', {...
   expect(Number(await trial.send('HTTL h FIELDS 1 f'))).toBeGreaterThan(3_000)
   expect(await trial.send('XREADGROUP GROUP g c STREAMS s >')).toEqual([['s', [['1-1', ['f', 'v']]]]])
   expect(await trial.succeed('exec', 'GET', 't')).toContain('1')
-  expect(await trial.succeed('database', 'list')).toMatch(/db0 +spread +605 +[\d.]+ KB +all 3\ndb1 +ordinary +1 /)
+  expect(await trial.succeed('database', 'list')).toMatch(/db0 +spread +605 +[\d.]+ KB .* all 3\ndb1 +ordinary +1 /)
   expect((await trial.run('database', 'spread', 1)).stderr).toContain('a cluster can have only one')
 })
 

@@ -44,6 +44,8 @@ export class FullCluster {
     this.cache = this.tagOn(0, 1)
     this.small = this.tagOn(1, 2)
     for (const {engine} of sim.running()) {
+      // The tests fill memory with runs of one letter.
+      engine.keyspace.compressor.isOn = false
       engine.eviction.policy = policy
       engine.eviction.maxBytes = engine.keyspace.memory.usedBytes + roomBytes
     }

@@ -27,6 +27,14 @@ const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'bf.reserve': ['0.1', '10'],
   'bf.loadchunk': ['2', 'x'],
 }
+/** What these commands undo. */
+const PREPARED: Readonly<Record<string, (key: string) => string[][]>> = {
+  spersist: (key) => [['SADDEX', key, 'EX', '9999', 'MEMBERS', '2', 'a', 'b']],
+  'bless|clear': (key) => [
+    ['SET', key, 'v'],
+    ['BLESS', 'SET', key, 'NO-EVICT'],
+  ],
+}
 const TWO_WRITES = "redis.call('SET', KEYS[1], 1) redis.call('SET', KEYS[1], 2)"
 
 interface Case {
@@ -43,7 +51,7 @@ function changingCase(command: Command, keys: readonly string[]): Case | null {
   test.run('SET', keys[0]!, 'v')
   const payload = test.run('DUMP', keys[0]!) as string
   for (let i = 0; i < TRIES; i++) {
-    const filler = random.pick(MODULE_FILLERS[command.spec.group] ?? FILLERS)
+    const filler = PREPARED[name] ?? random.pick(MODULE_FILLERS[command.spec.group] ?? FILLERS)
     const before = [['DEL', ...keys], ...filler(keys[0]!), ...(random.chance(0.5) ? filler(keys[1]!) : [])]
     const special = name.startsWith('restore') ? ['0', payload] : ARGUMENTS[name]
     const usual = special ? [name, keys[0]!, ...special] : randomRequest(random, command, keys)
