@@ -1,7 +1,7 @@
 /**
  * Compresses single values with Node.js' own zstd and a dictionary.
  *
- * The functions `zstdCompressSync` and `zstdDecompressSync` prepare the dictionary anew for each value, which takes
+ * The functions `zstdCompressSync` and `zstdDecompressSync` prepare the dictionary again for each value, which takes
  * ten times as long as the value itself. So this file keeps one stream for each direction, and writes to its handle,
  * as those functions do. The handle is the same on every platform, but is no public API: test/base/native/zstd.test.ts
  * fails if it changes.

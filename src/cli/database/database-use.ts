@@ -8,7 +8,7 @@ import type {ClusterState} from '../../tools/cluster/cluster-state.ts'
 export interface DatabaseUse {
   /** Of one copy, on the nodes that have answered. */
   readonly bytes: number
-  /** Its lists and streams. */
+  /** The database's lists and streams. */
   readonly queues: number
   /** Since each node started. */
   readonly requests: number

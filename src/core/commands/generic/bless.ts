@@ -43,7 +43,7 @@ function get(c: Context): void {
   if (isBlessed) c.out.bulkString(NO_EVICT)
 }
 
-/** It is a SCAN that leaves out the other keys. */
+/** BLESS SCAN is a SCAN that leaves out the other keys. */
 function scanBlessed(c: Context): void {
   const {request} = c
   if (!c.is(3, NO_EVICT) || (c.argc !== 4 && !(c.argc === 6 && c.is(4, 'COUNT')))) return c.fail(ERR_SYNTAX)
