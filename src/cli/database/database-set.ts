@@ -25,7 +25,7 @@ export interface DatabaseSettings {
   readonly notes: readonly string[]
 }
 
-/** What `change` leaves out stays as it is. Errors: E_NOT_FOUND, E_LEVEL, E_REPLY. */
+/** Sets the settings in `change`, and keeps the others. Errors: E_NOT_FOUND, E_LEVEL, E_REPLY. */
 export async function setDatabase(
   link: ClusterLink,
   db: number,

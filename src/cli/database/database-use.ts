@@ -6,7 +6,7 @@ import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 import type {ClusterState} from '../../tools/cluster/cluster-state.ts'
 
 export interface DatabaseUse {
-  /** Of one copy, on the nodes that have answered. */
+  /** The memory of one copy, on the nodes that have answered. */
   readonly bytes: number
   /** The database's lists and streams. */
   readonly queues: number

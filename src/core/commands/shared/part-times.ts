@@ -1,4 +1,4 @@
-/** What the commands for the expiry of hash fields and set members share. */
+/** Helpers of the commands for the expiry of hash fields and set members. */
 import {ERR_NOT_INTEGER, type Context} from '../../execution/context.ts'
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 

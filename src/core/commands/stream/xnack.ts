@@ -5,7 +5,7 @@ import {NOBODY} from '../../storage/types/stream/part-name.ts'
 import {asGroup, idArgument, noGroup, openStream, setPending, shown} from './access.ts'
 import type {Id} from '../../storage/types/stream/id.ts'
 
-/** What each mode makes of the number of deliveries. */
+/** The modes of XNACK, each with its effect on the number of deliveries. */
 const MODES: readonly {readonly word: string; readonly count: (before: bigint) => bigint}[] = [
   {word: 'SILENT', count: (before) => (before > 0n ? before - 1n : before)},
   {word: 'FAIL', count: (before) => before},

@@ -1,4 +1,4 @@
-/** What one node knows of each database's memory, requests and evictions, for INFO and the metrics. */
+/** One node's figures for each database's memory, requests and evictions, for INFO and the metrics. */
 import type {Eviction} from '../../cluster/reclaim/eviction.ts'
 import type {Databases} from '../database/databases.ts'
 

@@ -22,7 +22,7 @@ const BETTER_SHARE = 0.95
 /** The next training comes after as many bytes as all that were compressed before, within these bounds. */
 const INTERVAL_BYTES_MIN = 16 * 1024
 const INTERVAL_BYTES_MAX = 64 * 1024 * 1024
-/** It comes sooner if the values of one window take this much more than the judged samples did. */
+/** A training comes sooner if the values of one window take this much more than the judged samples did. */
 const WINDOW_BYTES = 256 * 1024
 const WORSE_FACTOR = 1.25
 const RECENT_MAX = 1024

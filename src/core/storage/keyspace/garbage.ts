@@ -15,7 +15,7 @@ interface Owner {
   readonly release: (node: number) => void
 }
 
-/** What is added counts for the bucket that was entered last, until it is freed. */
+/** New garbage counts for the bucket that was entered last, until it is freed. */
 export class Garbage {
   readonly #keys: Owner
   readonly #tables: {readonly table: number; readonly bucket: number}[] = []

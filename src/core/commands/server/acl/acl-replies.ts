@@ -1,4 +1,4 @@
-/** What ACL's subcommands for users and for roles share. Strings have one character for each byte. */
+/** Helpers of ACL's subcommands for users and for roles. Strings have one character for each byte. */
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {SelectorRules} from '../../../execution/acl/selector-rules.ts'
 import type {UserRules} from '../../../execution/acl/user-rules.ts'
